@@ -81,7 +81,7 @@ const capacities: Limits<readonly number[]> = {
   etcdPartOfResponseBytes: [256],
   etcdSpareBytesMax: [0],
   // Log
-  logCacheBytesMax: [8_192, 65_536],
+  logCacheBytesMax: [65_536, 4_194_304],
   logGroupBytesMax: [1_024],
   logGroupPartsMax: [4],
   logStagingBytes: [16_384],

@@ -1,6 +1,6 @@
 import { type Int64, parseInt64 } from "../base/int64.ts";
 import { limits } from "../base/limits.ts";
-import { allocatePooled } from "../base/memory/allocations.ts";
+import { allocateBuffer, allocatePooled } from "../base/memory/allocations.ts";
 import { copyBytes } from "../base/words.ts";
 import { readText } from "./text-bytes.ts";
 
@@ -77,6 +77,11 @@ export class Arguments {
     copy.from = at;
     copy.to += shift;
     return copy;
+  }
+
+  /** Like `copy`, for a command that may wait for a long time. See `copyToKeep` in allocations.ts. */
+  copyToKeep(): Arguments {
+    return this.copy(allocateBuffer(this.to - this.from));
   }
 
   /** Drops the reference to the bytes, so that they can be garbage collected. */

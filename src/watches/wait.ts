@@ -86,7 +86,9 @@ export async function nextChange(
 }
 
 export function rangeOfKey(db: number, key: Buffer): KeyRange {
-  return { db, from: key, to: Buffer.concat([key, Buffer.alloc(1)]) };
+  const to = Buffer.alloc(key.length + 1);
+  to.set(key);
+  return { db, from: to.subarray(0, key.length), to };
 }
 
 const aborted = { reason: "aborted" } as const;

@@ -4,12 +4,12 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { getHeapCodeStatistics, setFlagsFromString, writeHeapSnapshot } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { limits } from "../../src/base/limits.ts";
-import type { Arena } from "../../src/engine/storage/memory/arena.ts";
 import type { Phase, Probe, Usage } from "./site.ts";
 
 /** `kvorum` with lowered limits. It reports its memory whenever the test writes to the probe's socket. */
 const probe: Probe = JSON.parse(process.env.ENDURANCE_PROBE!);
 Object.assign(limits, probe.limits);
+const { dropSparePages, unusedPageBytes } = await import("./data-pages.ts");
 setFlagsFromString("--expose-gc");
 const collect: () => void = runInNewContext("gc");
 
@@ -32,34 +32,8 @@ function scatterPool(isOn: boolean): void {
   );
 }
 
-const { PagePool } = await import("../../src/engine/storage/memory/pages.ts");
-const arenas = new Set<WeakRef<Arena>>();
-const pools = new Set<InstanceType<typeof PagePool>>();
-const { join } = PagePool.prototype;
-PagePool.prototype.join = function (arena: Arena) {
-  if (![...arenas].some((known) => known.deref() === arena)) arenas.add(new WeakRef(arena));
-  pools.add(this);
-  join.call(this, arena);
-};
-
-/** The parts of the data pages that were never written and so take no memory, and the free slots that are too few to defragment. */
-function unusedPageBytes(): number {
-  let [unwritten, free] = [0, 0];
-  for (const reference of arenas) {
-    const arena = reference.deref();
-    if (arena === undefined) {
-      arenas.delete(reference);
-      continue;
-    }
-    unwritten += arena.bytes.reduce((sum, { length }) => sum + length, 0) - arena.residentBytes;
-    free += arena.residentBytes - arena.usedBytes;
-  }
-  return unwritten + Math.min(free, 8 * 2 ** 20);
-}
-
 async function usage(): Promise<Usage> {
-  // The node releases these only every 20 s.
-  for (const pool of pools) pool.dropSpares();
+  dropSparePages();
   // The memory of a buffer is released only after the collection that finds it unused.
   for (let i = 0; i < 2; i++) {
     collect();

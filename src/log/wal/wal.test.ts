@@ -663,7 +663,7 @@ test("the cache counts a short entry as the pooled buffer that it keeps in memor
   log.append(...row(1, 20));
   await log.settled();
   assert.equal(log.wal.cached(12, 0), undefined);
-  assert.deepEqual(log.wal.cached(13, 1_000), row(13, 20));
+  assert.deepEqual(log.wal.cached(13, 65_536), row(13, 20));
 });
 
 test("a log is full while its pending data exceeds the limit", async () => {

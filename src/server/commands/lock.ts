@@ -1,4 +1,5 @@
 import { limits } from "../../base/limits.ts";
+import { copyToKeep } from "../../base/memory/allocations.ts";
 import { wrongLockName } from "../../engine/commands/coordination/locks.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import { commandNamed } from "../../protocol/commands/table.ts";
@@ -21,7 +22,7 @@ function acquire(client: ClientContext, args: Arguments): void {
     return;
   }
   const timeoutMs = args.count === 4 ? 0 : Number(args.integer(5));
-  void block(client, args.copyOf(2), args.copyOf(3), timeoutMs);
+  void block(client, copyToKeep(args.text(2)), copyToKeep(args.text(3)), timeoutMs);
 }
 
 function problemOf(args: Arguments): string {

@@ -166,7 +166,7 @@ export class ClientObserver extends CommandObserver {
     this.#isBlocking = false;
     const { errors } = this.#out;
     const timing = this.#timing;
-    const savedArgs = timing > 0 ? (this.#blockedArgs ?? args.copy()) : undefined;
+    const savedArgs = timing > 0 ? (this.#blockedArgs ?? args.copyToKeep()) : undefined;
     this.#blockedArgs = undefined;
     const spentMs = timing > 0 ? this.#server.clock.monotonicMs() - this.#startMs : 0;
     this.#onAnswered = () => {
@@ -258,7 +258,7 @@ export class ClientObserver extends CommandObserver {
    * since their buffer is reused.
    */
   onDefer(command: Command, args: Arguments): void {
-    const savedArgs = args.copy();
+    const savedArgs = args.copyToKeep();
     this.#depth--;
     if (this.#mutesAccesses) this.#muteAccesses(false);
     const { clock } = this.#server;

@@ -65,10 +65,10 @@ class PushedWatch implements Watcher {
   readonly id: number;
   readonly encodePart: PartEncoder = partEncoderOf(3);
   readonly #all: KeyWatches;
-  readonly #answer: (answer: WatchStarted | WatchEnd) => void;
+  /** Undefined once the watch has begun, which frees the request. */
+  #answer: ((answer: WatchStarted | WatchEnd) => void) | undefined;
   #watch: Watch | undefined;
   #releaseMemory: (() => void) | undefined;
-  #hasBegun = false;
   #isBehind = false;
   /** Whether a change was pushed since the last call of `sendProgress`. */
   #wasBusy = true;
@@ -86,8 +86,9 @@ class PushedWatch implements Watcher {
   }
 
   begun(): void {
-    this.#hasBegun = true;
-    this.#answer({ id: this.id, revision: this.#watch!.upTo });
+    const answer = this.#answer;
+    this.#answer = undefined;
+    answer?.({ id: this.id, revision: this.#watch!.upTo });
   }
 
   changed(batch: ChangeBatch): boolean {
@@ -99,7 +100,7 @@ class PushedWatch implements Watcher {
 
   ended(end: WatchEnd): void {
     this.#all.remove(this.id);
-    if (this.#hasBegun) this.#all.client.push(encodeEnd(this.id, end));
+    if (this.#answer === undefined) this.#all.client.push(encodeEnd(this.id, end));
     else this.#answer(end);
   }
 
@@ -114,7 +115,7 @@ class PushedWatch implements Watcher {
    * which the client could resume at another member.
    */
   sendProgress(): void {
-    const isIdle = this.#hasBegun && !this.#wasBusy && !this.#isBehind;
+    const isIdle = this.#answer === undefined && !this.#wasBusy && !this.#isBehind;
     this.#wasBusy = false;
     if (isIdle) this.#all.client.push(encode(this.id, this.#watch!.upTo, noChanges));
   }

@@ -92,7 +92,7 @@ export class ClientRouter implements Routing {
   }
 
   submittedBlocking(args: Arguments): void {
-    this.#blocked = { args: args.copy(), sinceMs: this.#parts.server.clock.monotonicMs() };
+    this.#blocked = { args: args.copyToKeep(), sinceMs: this.#parts.server.clock.monotonicMs() };
   }
 
   answered(): void {

@@ -117,7 +117,10 @@ const largeWrites: Case = {
       writers[0]!,
       times(4_000, () => ["SET", "queued", value]),
     );
-    assert.match(String(await writers[0]!.call("SET", "excess", Buffer.alloc(5 * mib))), /^-BUSY/);
+    assert.match(
+      String(await writers[0]!.call("SET", "excess", Buffer.alloc(5 * mib))),
+      /^-CLUSTERDOWN not all parts/,
+    );
     return { amount: 12 * mib, release: (operator) => operator.redis(["FLUSHDB"]) };
   },
   async visit(clients) {

@@ -1,0 +1,48 @@
+import type { Arena } from "../../src/engine/storage/memory/arena.ts";
+import { PagePool, pageBytes } from "../../src/engine/storage/memory/pages.ts";
+
+// Follows the data pages of this process. Node.js reports them whole, in steps that would hide a leak.
+
+const pools = new Set<PagePool>();
+const arenas = new Set<Arena>();
+const pages = new Set<WeakRef<Buffer>>();
+const knownPages = new WeakSet<Buffer>();
+const { join, leave, take } = PagePool.prototype;
+
+PagePool.prototype.join = function (arena: Arena) {
+  pools.add(this);
+  arenas.add(arena);
+  join.call(this, arena);
+};
+PagePool.prototype.leave = function (arena: Arena) {
+  arenas.delete(arena);
+  leave.call(this, arena);
+};
+PagePool.prototype.take = function () {
+  const page = take.call(this);
+  if (!knownPages.has(page.bytes)) pages.add(new WeakRef(page.bytes));
+  knownPages.add(page.bytes);
+  return page;
+};
+
+/** Releases the empty pages, which the node does only every 20 s. */
+export function dropSparePages(): void {
+  for (const pool of pools) pool.dropSpares();
+}
+
+/**
+ * Returns the bytes that were never written and so take no memory, and two bounded kinds of waste: free slots that are
+ * too few to defragment, and the last page that each of the engine's cursors has visited.
+ */
+export function unusedPageBytes(): number {
+  const sum = (bytesOf: (arena: Arena) => number): number =>
+    [...arenas].reduce((total, arena) => total + bytesOf(arena), 0);
+  const unwritten = sum(({ bytes, residentBytes }) =>
+    bytes.reduce((n, { length }) => n + length, -residentBytes),
+  );
+  const free = sum(({ residentBytes, usedBytes }) => residentBytes - usedBytes);
+  const inUse = new Set([...arenas].flatMap(({ bytes }) => bytes));
+  const visited = [...pages].map((page) => page.deref()).filter((page) => page && !inUse.has(page));
+  for (const page of pages) if (page.deref() === undefined) pages.delete(page);
+  return unwritten + Math.min(free, 8 * pageBytes) + Math.min(visited.length, 16) * pageBytes;
+}
