@@ -13,6 +13,9 @@ export interface Prefix {
   changed: NameMap<ReplyWriter | undefined>;
 }
 
+/** The measured memory of a prefix that one client tracks, without its name. */
+const bytesPerPrefix = 680;
+
 /**
  * Index of the prefixes of CLIENT TRACKING ON BCAST. A changed key costs one lookup per distinct prefix
  * length.
@@ -32,6 +35,7 @@ export class Prefixes {
     this.#byLength.set(name.length, ofLength);
     const prefix = ofLength.get(name) ?? { trackers: new Set(), changed: new NameMap() };
     ofLength.set(name, prefix);
+    if (!prefix.trackers.has(tracker)) tracker.prefixBytes += bytesPerPrefix + name.length;
     prefix.trackers.add(tracker);
     tracker.prefixes.set(name, prefix);
   }
@@ -46,6 +50,7 @@ export class Prefixes {
       if (ofLength.size === 0) this.#byLength.delete(name.length);
     }
     tracker.prefixes.clear();
+    tracker.prefixBytes = 0;
   }
 
   /**

@@ -52,6 +52,8 @@ export class Tracker {
   readonly forwardedReads: Set<TrackedRead> = new Set();
   /** The client's BCAST prefixes, keyed by latin1 text. */
   readonly prefixes: NameMap<Prefix> = new NameMap();
+  /** The estimated memory of `prefixes`. */
+  prefixBytes = 0;
   /** The number of the client's own FLUSHALL and FLUSHDB commands that await their reply. */
   #ownFlushes = 0;
   #flushReports = 0;

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { testSize } from "../support/test-size.ts";
-import { poll } from "../support/until.ts";
 import { Clients, times } from "./clients.ts";
 import { type LimitName, type Phase, type Sample, Site, type SiteOptions } from "./site.ts";
 
@@ -63,16 +62,14 @@ export async function endure(one: Case, report: (line: string) => void): Promise
   await visit(site, one, visitsMin / 2, 5 * filled.amount);
   const half = await measure("half", fresh);
   await visit(site, one, visitsMin / 2, 5 * filled.amount);
-  let problems: string[] = [];
-  await poll(
-    async () => {
-      const end = await measure("end", fresh);
-      problems = [...leaks(half, end), ...remnants(fresh, end, filled.remains ? filled.bytes! : 0)];
-      return problems.length === 0;
-    },
-    3_000,
-    40_000,
-  ).catch((cause: unknown) => assert.fail(problems.join("\n") || (cause as Error)));
+  // Some resources are released by timers, such as the links between shards after 30 s.
+  for (let attempt = 1; ; attempt++) {
+    const end = await measure("end", fresh);
+    const problems = [...leaks(half, end), ...remnants(fresh, end, filled.remains ? filled.bytes! : 0)];
+    if (problems.length === 0) break;
+    assert.ok(attempt < 10, problems.join("\n"));
+    await sleep(4_000);
+  }
 
   const [again] = await whileFilled(site, one, continues);
   assert.ok(again.amount >= filled.amount * 0.9, `first ${filled.amount} fitted, then ${again.amount}`);

@@ -145,7 +145,7 @@ export class ClientState {
   /** The memory used by this state and the connection object. */
   get heldBytes(): number {
     const names = this.name.length + this.libraryName.length + this.libraryVersion.length;
-    const subscriptions = this.subscriptions?.heldBytes ?? 0;
+    const subscriptions = (this.subscriptions?.heldBytes ?? 0) + (this.tracker?.prefixBytes ?? 0);
     const commands = (this.transaction?.heldBytes ?? 0) + (this.routing?.forwarding?.heldBytes ?? 0);
     const watches = this.watched.heldBytes + (this.port.link?.watches.heldBytes ?? 0);
     return limits.clientBytes + names + subscriptions + commands + watches;

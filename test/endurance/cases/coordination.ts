@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { encodeRequest } from "../../../src/protocol/request-encoder.ts";
 import { until } from "../../support/until.ts";
 import { type Clients, mib, succeed, times, untilRefused } from "../clients.ts";
 import type { Case } from "../endure.ts";
@@ -116,13 +117,13 @@ const leases: Case = {
 
 const lockQueue: Case = {
   name: "the queue of a lock",
-  limits: { lockQueueLengthMax: 200 },
+  limits: { lockQueueLengthMax: 100 },
   stay: stayLocked,
   async fill(clients) {
     const client = await clients.redis();
     const ids = await succeed(
       client,
-      times(200, () => ["LEASE", "GRANT", hourMs]),
+      times(100, () => ["LEASE", "GRANT", hourMs]),
     );
     const acquire = async (id: unknown) =>
       (await clients.redis()).call("LOCK", "ACQUIRE", "lock", Number(id));
@@ -145,13 +146,15 @@ const blocked: Case = {
   limits: { waitersMax: 800, recentWaiterKeysMax: 16, returnedElementsMax: 50, poppedRemovalsMax: 4 },
   async stay(clients) {
     const [worker, producer] = [await clients.redis(), await clients.redis()];
-    let job = worker.pipeline([["BLPOP", "own", 0]]);
+    const block = async (): Promise<void> => {
+      worker.send(encodeRequest(["BLPOP", "own", 0]));
+      await until(async () => String(await producer.call("CLIENT", "LIST")).includes("flags=b"));
+    };
+    await block();
     return async () => {
       await producer.call("RPUSH", "own", "job");
-      assert.deepEqual(await job, [["own", "job"]]);
-      job = worker.pipeline([["BLPOP", "own", 0]]);
-      job.catch(() => {});
-      await until(async () => String(await producer.call("CLIENT", "LIST")).includes("flags=b"));
+      assert.deepEqual(await worker.reply(), ["own", "job"]);
+      await block();
     };
   },
   async fill(clients) {

@@ -86,7 +86,7 @@ async function follow(clients: Clients, prefix: string): Promise<HttpClient> {
 
 const dashboards: Case = {
   name: "HTTP connections and unread streams",
-  args: ["--history-size", "128kb"],
+  args: ["--history-size", "2mb"],
   reaches: ["httpConnectionsMax", "httpUnreadBytesMax"],
   async stay(clients) {
     const [watcher, writer] = [await follow(clients, "own"), await clients.redis()];
