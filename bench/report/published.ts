@@ -93,6 +93,8 @@ export const selections: Readonly<Record<string, readonly Selection[]>> = {
     ["reads-1ms", "leased GET, follower, c1 p50", "Leased GET at a follower, 1 ms network, median", "Redis"],
     ["reads-1ms", "default SET, follower, c1 p50", "SET at a follower, 1 ms network, median", "Redis"],
     ["pause", "p99.9 saving", "Request during a snapshot, p99.9", "Redis"],
+    ["reconnect", "plaintext, beside SET: all served", "5,000 clients connect to a busy node", "Redis"],
+    ["reconnect", "TLS, beside SET: all served", "The same with TLS", "Redis"],
     ["etcd-watch", "to 100 p50", "Delivery to 100 watches, median", "etcd"],
     ["failover-kill", "p50", "Pause after the leader is killed, median", "etcd"],
     ["failover-cut", "p50", "Pause after the leader is partitioned, median", ""],
