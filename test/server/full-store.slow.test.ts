@@ -76,6 +76,14 @@ async function fill(client: RawClient, write: (i: number) => Line): Promise<numb
   }
 }
 
+async function receive(watcher: RawClient, count: number): Promise<void> {
+  for (let seen = 0; seen < count; ) {
+    const [kind, , , changes] = (await watcher.reply()) as [string, number, number, unknown[]];
+    assert.equal(kind, "changes");
+    seen += changes.length;
+  }
+}
+
 async function usedMemory(client: RawClient): Promise<number> {
   return Number(/used_memory_dataset:(\d+)/.exec(String(await client.call("INFO", "memory")))![1]);
 }
@@ -151,18 +159,20 @@ for (const [maxmemoryPolicy, period] of [
     await watcher.call("WATCHKEYS", "PREFIX", "old");
     const full = await usedMemory(client);
     const deleted = Math.floor(count / period);
-    await client.pipeline(Array.from({ length: deleted }, (_, i) => ["DEL", `old${i * period}`]));
+    // The watcher keeps up, because all the deleted values would not fit into the history.
+    for (let from = 0; from < deleted; from += 200) {
+      const length = Math.min(200, deleted - from);
+      await client.pipeline(Array.from({ length }, (_, i) => ["DEL", `old${(from + i) * period}`]));
+      await receive(watcher, length);
+    }
     const freedBytes = full - (await usedMemory(client));
     assert.ok(freedBytes > 0.9 * 8_000 * deleted, `used_memory fell by ${freedBytes} bytes`);
     const added = await fill(client, (i) => set(`new${i}`));
     assert.ok(added > 0.9 * deleted, `${added} keys replaced ${deleted}`);
     await until(() => replica.store.history.bytes <= 4 * MiB);
     assert.ok(replica.store.history.bytes > MiB, "a full store keeps its latest changes");
-    for (let seen = 0; seen < deleted; ) {
-      const [kind, , , changes] = (await watcher.reply()) as [string, number, number, unknown[]];
-      assert.equal(kind, "changes");
-      seen += changes.length;
-    }
+    await client.call("DEL", "old1");
+    await receive(watcher, 1);
   });
 
 test("members that were deleted long before the store became full make room", async () => {
