@@ -1,5 +1,6 @@
 import { availableParallelism } from "node:os";
 import { setFlagsFromString } from "node:v8";
+import { pooledBytes } from "../base/memory/allocations.ts";
 import { systemProcess } from "./process.ts";
 
 /**
@@ -21,6 +22,8 @@ const nodeMajorMax = 24;
 
 /** Configures V8's garbage collector for a process that runs nothing but a node. Call it once, at startup. */
 export function tuneGarbageCollector(): void {
+  // Node.js 26 has a larger pool, of which each cached log entry could keep a whole block.
+  Buffer.poolSize = Math.min(Buffer.poolSize, pooledBytes);
   const flags = collectorFlags(
     Number.parseInt(process.versions.node, 10),
     availableParallelism(),

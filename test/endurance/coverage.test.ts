@@ -31,7 +31,7 @@ const unfillable: Readonly<Record<string, string>> = {
   "The valid range of a setting, or a reserve": `
     databasesMax evictionSamplesMax programBytesMax etcdRaisedRequestBytesMax etcdRaisedOperationsMax
     clientsConfiguredMax intendedVotersMax filesKept connectionsKept sparePagesMax`,
-  "Filled by a slow disk, link or member. The simulator lowers these, and checks that they drain": `
+  "Filled by a slow disk, link or member, which the simulator covers": `
     imagePendingBytesMax logUnstableBytesMax inflightMessagesMax inflightBytesMax uncommittedBytesMax peerGreetingsMax
     peerUrgentBytesMax peerBulkBytesMax commitTimesMax linkDialsMax`,
   "Filled by the passing of time, or by the node's own output": `

@@ -33,13 +33,16 @@ export function allocateBuffer(bytes: number): Buffer {
   return Buffer.allocUnsafeSlow(bytes);
 }
 
+/** The size of a block of Node.js' buffer pool. A pooled buffer keeps its whole block in memory. */
+export const pooledBytes = 8_192;
+
 /** Like `allocateBuffer`, for a size that is usually small. A small buffer is pooled and not reported. */
 export function allocatePooled(bytes: number): Buffer {
   return bytes < 65_536 ? Buffer.allocUnsafe(bytes) : allocateBuffer(bytes);
 }
 
 /**
- * Copies a few bytes, or latin1 text, that may be kept for a long time. A pooled copy would also keep the 8 KiB or more that
+ * Copies a few bytes, or latin1 text, that may be kept for a long time. A pooled copy would also keep the block that
  * it shares with short-lived buffers.
  */
 export function copyToKeep(source: Uint8Array | string): Buffer {

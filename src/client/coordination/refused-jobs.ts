@@ -5,6 +5,7 @@ import { resumeJobs, suspendJob } from "./group-scripts.ts";
 import { isRetryable, lacksSpace } from "./interruptions.ts";
 import type { Coordinator } from "./keys.ts";
 
+/** The longest wait of a job that keeps being refused. */
 const waitMsMax = 300_000;
 
 /**

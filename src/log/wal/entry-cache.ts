@@ -1,4 +1,5 @@
 import { limits } from "../../base/limits.ts";
+import { pooledBytes } from "../../base/memory/allocations.ts";
 import type { Entry } from "../../raft/types.ts";
 import { recordBytes } from "./record.ts";
 
@@ -69,10 +70,7 @@ export class EntryCache {
   }
 }
 
-/** A short payload is part of a pooled buffer, all of which it keeps in memory. */
-const pooledBytes = 8_192;
-
-/** Returns the memory that an entry can take. */
+/** Returns the memory that an entry can take. A short payload is pooled. */
 function costOf(entry: Entry): number {
   return Math.max(recordBytes(entry.payload.length), pooledBytes);
 }
