@@ -239,7 +239,7 @@ export class Wal {
     assert(entry.payload.length <= limits.logPayloadBytesMax, "the payload must fit into a record");
     assert(entry.index >= this.firstIndex, "the entry must not be one that a snapshot covers");
     const problem = this.#runs.appendError(entry);
-    assert(problem === undefined, `the log must continue without a gap: ${problem}`);
+    if (problem !== undefined) assert(false, `the log must continue without a gap: ${problem}`);
     this.#runs.add(entry.term, entry.index, this.#writer.lastSequence + 1);
     this.#stableIndex = Math.min(this.#stableIndex, entry.index - 1);
     this.appendedBytes += entry.payload.length;
