@@ -54,10 +54,11 @@ export interface Load {
  * The state that all roles share: term, vote, leader and log. It checks the term of each message, replies to
  * vote requests, and switches roles. Role-specific logic is in follower.ts, candidate.ts and leader.ts.
  *
- * Invariants: `term` and `vote` change only in `#enterTerm` and `#voteFor`, and the role only in `become*`.
+ * Invariants: `term` and `vote` change only in `#enterTerm` and `#voteFor`, and the role only in `#enter`.
  * Within a term, there is at most one vote and one leader (Raft paper 5.2, election safety).
  */
 export class Raft {
+  readonly id: NodeId;
   readonly config: Config;
   readonly log: Log;
   readonly outbox: Outbox = new Outbox();
@@ -69,9 +70,9 @@ export class Raft {
   /** The logical clock: the number of ticks since this object was created. */
   now = 0;
   /** Confirmed reads, to be returned in the next Ready along with `failedReads` and `loads`. */
-  reads: ReadState[] = [];
-  failedReads: ReadToken[] = [];
-  loads: Load[] = [];
+  readonly reads: ReadState[] = [];
+  readonly failedReads: ReadToken[] = [];
+  readonly loads: Load[] = [];
   /**
    * Index at which the leader's log conflicted with this member's committed entries. See
    * `Config.toleratesLostTail`.
@@ -84,6 +85,9 @@ export class Raft {
    * and vote, and has no effect once `isMissingEntries` is false.
    */
   lostEntries: LostEntries | undefined;
+  role: Role = "follower";
+  /** The leader role's state, or undefined if this member is not the leader. */
+  leader: Leader | undefined;
 
   #term: Term;
   #vote: NodeId | undefined;
@@ -97,6 +101,7 @@ export class Raft {
   #diskSeenAt = 0;
 
   constructor(config: Config, restored: Restored) {
+    this.id = config.id;
     this.config = checkedConfig(config);
     this.log = new Log(restored);
     this.timer = new ElectionTimer(config);
@@ -129,10 +134,6 @@ export class Raft {
     this.lostEntries = { term, leaderId: voters.find((voter) => voter !== id)! };
   }
 
-  get id(): NodeId {
-    return this.config.id;
-  }
-
   get term(): Term {
     return this.#term;
   }
@@ -143,15 +144,6 @@ export class Raft {
 
   get leaderId(): NodeId | undefined {
     return this.#leaderId;
-  }
-
-  get role(): Role {
-    return this.#state.name;
-  }
-
-  /** The leader role's state, or undefined if this member is not the leader. */
-  get leader(): Leader | undefined {
-    return this.#state instanceof Leader ? this.#state : undefined;
   }
 
   /** Returns the ticks since `at` that count toward a timeout, which excludes `RawNode.marginTicks`. */
@@ -389,6 +381,8 @@ export class Raft {
   #enter(state: RoleState): void {
     this.#state.leave();
     this.#state = state;
+    this.role = state.name;
+    this.leader = state instanceof Leader ? state : undefined;
   }
 
   #enterTerm(term: Term, vote: NodeId | undefined): void {

@@ -28,6 +28,9 @@ class RoundReads {
   }
 }
 
+/** Takes the place of the open round while there is none. Nothing is added to it. */
+const noReads: RoundReads = new RoundReads();
+
 /**
  * Reads waiting for a majority to confirm that this member is still the leader (ReadIndex, Raft thesis 6.4).
  * A heartbeat round covers all waiting reads. Once a majority has acknowledged it, those reads may be served
@@ -41,7 +44,7 @@ class RoundReads {
  */
 export class LeaderReads {
   #waiting: RoundReads = new RoundReads();
-  #inRound: RoundReads = new RoundReads();
+  #inRound: RoundReads = noReads;
   /** Number of rounds started in this term. */
   #round = 0;
   #index: LogIndex = 0;
@@ -94,7 +97,7 @@ export class LeaderReads {
     if (!this.isRoundOpen || round < this.#round) return undefined;
     if (commitIndex < this.#index) return undefined;
     const reads = this.#inRound;
-    this.#inRound = new RoundReads();
+    this.#inRound = noReads;
     return { reads, index: this.#index };
   }
 

@@ -193,12 +193,18 @@ test("6.4: its reads share requests too, one at a time", () => {
   assert.equal(cluster.network.length, 0);
 });
 
-test("6.4: a request that is lost is made again with the next heartbeat, and answered once", () => {
+test("6.4: a request that is lost is made again after a heartbeat interval, and answered once", () => {
   const cluster = led(3);
   cluster.read("n2", 1);
   cluster.lose();
-  const asked = cluster.hand(say("n1", "n2", 1).heartbeat());
-  assert.deepEqual(texts(asked), ["n1: HEARTBEAT_RESPONSE term=1", "n1: READ_INDEX term=1 request=1.1"]);
+  const afterHeartbeat = (): string[] => texts(cluster.hand(say("n1", "n2", 1).heartbeat()));
+  const reply = "n1: HEARTBEAT_RESPONSE term=1";
+  for (let i = 0; i < 2; i++) {
+    cluster.tick("n2");
+    assert.deepEqual(afterHeartbeat(), [reply]);
+    cluster.tick("n2");
+    assert.deepEqual(afterHeartbeat(), [reply, "n1: READ_INDEX term=1 request=1.1"]);
+  }
   cluster.hand(say("n1", "n2", 1).readIndexReply(1, 1, 1));
   cluster.hand(say("n1", "n2", 1).readIndexReply(1, 1, 1));
   assert.equal(cluster.reads.length, 1);

@@ -211,7 +211,45 @@ test("5.3: a follower acknowledges entries when they are on its disk", () => {
   assert.deepEqual(cluster.hand(append), []);
   assert.deepEqual(cluster.hand(append), [], "nor when they come again");
   cluster.member("n1").finishWrite();
-  assert.deepEqual(texts(cluster.network), ["n2: ACK term=1 index=1", "n2: ACK term=1 index=1"]);
+  assert.deepEqual(texts(cluster.network), ["n2: ACK term=1 index=1"]);
+});
+
+test("appends that arrive together get one acknowledgment, which replaces no refusal", () => {
+  const cluster = new Cluster({ voters: 3 });
+  const leader = say("n2", "n1", 1);
+  cluster.hand(leader.append("0/0", [entry(1, 1), entry(2, 1)]));
+  cluster.lose();
+  const repliesTo = (...previous: string[]): string[] => {
+    cluster.act("n1", (node) => {
+      for (const id of previous) node.step(leader.append(id));
+    });
+    const replies = cluster.network.map((message) =>
+      message.type === "appendReply" ? `${message.conflict ? "refused " : ""}${message.index}` : message.type,
+    );
+    cluster.lose();
+    return replies;
+  };
+  assert.deepEqual(repliesTo("1/1", "2/1"), ["2"]);
+  assert.deepEqual(repliesTo("2/1", "1/1"), ["2", "1"]);
+  assert.deepEqual(repliesTo("1/1", "3/1", "2/1"), ["1", "refused 3", "2"]);
+});
+
+test("a leader checks for lost entries only when a follower has made no progress for a heartbeat interval", () => {
+  const cluster = led(3);
+  cluster.propose("n1", "x");
+  cluster.settle();
+  cluster.propose("n1", "y");
+  const checks = (): number => {
+    cluster.lose();
+    const sent = cluster.hand(say("n2", "n1", 1).heartbeatReply());
+    return sent.filter(({ type }) => type === "appendEntries").length;
+  };
+  cluster.tick("n1");
+  assert.equal(checks(), 0);
+  cluster.tick("n1");
+  assert.equal(checks(), 1);
+  cluster.run(4);
+  assert.deepEqual(cluster.log("n2"), cluster.log("n1"));
 });
 
 test("5.3: entries that were overwritten while they were being written are not durable", () => {
