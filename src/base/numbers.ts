@@ -13,7 +13,7 @@ export function readU48(bytes: Uint8Array, at: number): number {
 }
 
 export function writeU48(bytes: Uint8Array, at: number, value: number): void {
-  const low = value % half;
+  const low = value & (half - 1);
   const high = (value - low) / half;
   bytes[at] = low;
   bytes[at + 1] = low >>> 8;

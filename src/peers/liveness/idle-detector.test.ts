@@ -10,7 +10,8 @@ test("the main thread is idle after a second without commands, until just before
   detector.check(0);
   activity.during(() => {});
   detector.check(1_000);
-  activity.duringRoutine(() => {});
+  activity.beginRoutine();
+  activity.end();
   detector.check(1_999);
   assert.deepEqual(changes, []);
   detector.check(2_000);
