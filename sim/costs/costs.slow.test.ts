@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { after, test } from "node:test";
 import { CallCounter } from "./call-counter.ts";
 import { CalmCluster } from "./cluster.ts";
-import { clusterWorkloads, nodeWorkloads } from "./workloads.ts";
+import { clusterWorkloads, nodeWorkloads, roundWorkloads, type Workload } from "./workloads.ts";
 
 /** Counts per operation, by the name of the count. */
 type Counts = Readonly<Record<string, number>>;
@@ -37,22 +37,28 @@ function check(name: string, counts: Counts, details: string = ""): void {
   }
 }
 
-test("function calls per operation on one node", async (t) => {
+for (const [title, workloads] of [
+  ["function calls per operation on one node", nodeWorkloads],
+  ["function calls of all three members per entry and per read round", roundWorkloads],
+] as const)
+  test(title, async (t) => {
+    await using counter = await CallCounter.start();
+    for (const [name, workload] of Object.entries(workloads))
+      await t.test(name, () => checkCalls(name, workload, counter));
+  });
+
+async function checkCalls(name: string, workload: Workload, counter: CallCounter): Promise<void> {
   const operations = 320;
-  await using counter = await CallCounter.start();
-  for (const [name, workload] of Object.entries(nodeWorkloads))
-    await t.test(name, async () => {
-      using node = await CalmCluster.start(workload);
-      const send = await node.connect(workload);
-      await send(operations);
-      await counter.take();
-      await send(operations);
-      const functions = [...(await counter.take())].sort(([, a], [, b]) => b - a);
-      const calls = functions.reduce((sum, [, count]) => sum + count, 0) / operations;
-      const lines = functions.map(([where, count]) => `\n${(count / operations).toFixed(1)} ${where}`);
-      check(name, { calls }, lines.slice(0, functionsShown).join(""));
-    });
-});
+  using cluster = await CalmCluster.start(workload);
+  const send = await cluster.connect(workload);
+  await send(operations);
+  await counter.take();
+  await send(operations);
+  const functions = [...(await counter.take())].sort(([, a], [, b]) => b - a);
+  const calls = functions.reduce((sum, [, count]) => sum + count, 0) / operations;
+  const lines = functions.map(([where, count]) => `\n${(count / operations).toFixed(1)} ${where}`);
+  check(name, { calls }, lines.slice(0, functionsShown).join(""));
+}
 
 test("entries, syncs and messages per operation on three members", async (t) => {
   for (const [name, workload] of Object.entries(clusterWorkloads))

@@ -89,6 +89,14 @@ export const nodeWorkloads: Readonly<Record<string, Workload>> = {
 const alone = { nodes: "three members", connections: 1, pipeline: 1 } as const;
 const spread = { ...alone, connections: 50 } as const;
 
+/** With one connection, each SET is one entry and each GET one read round. A fast disk leaves few ticks between them. */
+export const roundWorkloads: Readonly<Record<string, Workload>> = {
+  "entry of the leader": { ...alone, ...set, at: "leader", syncMs: 0.2 },
+  "entry of a follower": { ...alone, ...set, at: "follower", syncMs: 0.2 },
+  "read round of the leader": { ...alone, ...get, at: "leader", syncMs: 0.2 },
+  "read round of a follower": { ...alone, ...get, at: "follower", syncMs: 0.2 },
+};
+
 /** The workloads whose entries, syncs and messages are counted. */
 export const clusterWorkloads: Readonly<Record<string, Workload>> = {
   "GET, 1 connection to the leader": { ...alone, ...get, at: "leader" },

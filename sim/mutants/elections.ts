@@ -229,7 +229,8 @@ export const elections: readonly Mutant[] = [
     rule: "A leader remains leader only while a majority of the voters replies (thesis 6.2).",
     foundBy: ["paper"],
     file: "raft/leader.js",
-    right: "peer.lastContactAt = this.#raft.now;",
-    wrong: "for (const each of this.peers.all) each.lastContactAt = this.#raft.now;",
+    right: "peer.round = Math.max(peer.round, round);",
+    wrong:
+      "peer.round = Math.max(peer.round, round); for (const each of this.peers.all) each.lastContactAt = now;",
   },
 ];

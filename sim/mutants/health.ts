@@ -87,8 +87,8 @@ export const health: readonly Mutant[] = [
     rule: rules.timeout,
     foundBy: ["simulator"],
     file: "replica/request-path.js",
-    right: "if (!queue.isIdle) {",
-    wrong: "if (!queue.isIdle && !this.loop.isBehind) {",
+    right: "if (!this.reads.queue.isIdle) {",
+    wrong: "if (!this.reads.queue.isIdle && !this.loop.isBehind) {",
   },
   {
     name: "forwarded-forever",

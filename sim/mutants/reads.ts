@@ -188,8 +188,8 @@ export const reads: readonly Mutant[] = [
     rule: "Only a batch that is proposed after a read has arrived can replace its read index (src/replica/README.md, Reads).",
     foundBy: ["simulator"],
     file: "replica/read/read-queue.js",
-    right: "group.seal(timeMs, writes.open)",
-    wrong: "group.seal(timeMs, writes.oldest ?? writes.open)",
+    right: "new ReadGroup(wanted, nowMs, writes.open)",
+    wrong: "new ReadGroup(wanted, nowMs, writes.oldest ?? writes.open)",
   },
   {
     name: "read-returns-expired-key",

@@ -48,9 +48,9 @@ export const replication: readonly Mutant[] = [
     rule: "A heartbeat reply confirms the leadership but acknowledges no entries (paper 5.3).",
     foundBy: ["simulator"],
     file: "raft/leader.js",
-    right: "peer.answered(this.#raft.log.lastIndex);",
+    right: "peer.answered(log.lastIndex);",
     wrong:
-      "peer.answered(this.#raft.log.lastIndex);\n        peer.acknowledged(peer.next - 1, this.#raft.log.firstIndex);",
+      "peer.answered(log.lastIndex);\n        peer.acknowledged(peer.next - 1, this.#raft.log.firstIndex);",
   },
   {
     name: "leader-counts-memory",

@@ -32,7 +32,7 @@ export class Fifo<T> {
   }
 
   shift(): T | undefined {
-    if (this.size === 0) return undefined;
+    if (this.#head === 0 && this.#items.length <= 1) return this.#items.pop();
     const item = this.#items[this.#head];
     this.#items[this.#head++] = undefined;
     // Compact the array once at least half of it is unused. The cost is amortized over the preceding shifts.

@@ -18,19 +18,17 @@ export function createLogger(level: LogLevel, nodeId: string): Logger {
   const log = pino(options, {
     write: (line) => output.write(stderr.isTTY ? `${textOfLine(line, stderr)}\n` : line),
   });
-  let isDebugging = level === "debug";
-  return {
-    error: (message) => log.error(message),
-    info: (message) => log.info(message),
-    debug: (message) => log.debug(message),
-    get isDebugging() {
-      return isDebugging;
-    },
-    setLevel(next) {
+  const logger = {
+    error: (message: string) => log.error(message),
+    info: (message: string) => log.info(message),
+    debug: (message: string) => log.debug(message),
+    isDebugging: level === "debug",
+    setLevel(next: LogLevel): void {
       log.level = next;
-      isDebugging = next === "debug";
+      logger.isDebugging = next === "debug";
     },
   };
+  return logger;
 }
 
 /**

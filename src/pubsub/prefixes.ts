@@ -71,6 +71,7 @@ export class Prefixes {
 
   /** Returns the prefixes whose keys have changed since the last call, and resets their change lists. */
   takeChanged(): Prefix[] {
+    if (this.#changed.size === 0) return [];
     const taken = [...this.#changed].map((prefix) => ({ ...prefix }));
     for (const prefix of this.#changed) prefix.changed = new NameMap();
     this.#changed = emptied(this.#changed);

@@ -4,7 +4,7 @@ import { Engine } from "../engine/engine.ts";
 import type { Clock, Timer } from "../platform/clock.ts";
 import { call } from "./caller.ts";
 import { MemoryReplica } from "./memory.ts";
-import { sleepMsMax, tickMs } from "./tick.ts";
+import { needsTimeEntry, sleepMsMax, tickMs } from "./tick.ts";
 
 /** A manual clock that counts how often its timers fire. */
 class CountingClock implements Clock {
@@ -90,3 +90,19 @@ for (const ttlMs of [15, 5_037]) {
     assert.equal(clock.run(1_000), 1_000 / sleepMsMax);
   });
 }
+
+test("a recent entry replaces a time entry, unless it has left expired keys", async () => {
+  const clock = new CountingClock();
+  const engine = new Engine([1, 2]);
+  const replica = new MemoryReplica(engine, clock);
+  const startMs = clock.wallMs();
+  for (const key of ["a", "b"]) await call(replica, ["SET", key, "1", "PX", "100"]);
+  assert.equal(needsTimeEntry(engine, startMs + 99), false);
+  assert.equal(needsTimeEntry(engine, startMs + 101), true);
+  engine.advance(startMs + 95, 1);
+  assert.equal(needsTimeEntry(engine, startMs + 101), false);
+  assert.equal(needsTimeEntry(engine, startMs + 95 + tickMs), true);
+  engine.advance(startMs + 101, 1);
+  assert.equal(needsTimeEntry(engine, startMs + 102), true);
+  await replica.close();
+});

@@ -4,7 +4,6 @@ import { test } from "node:test";
 import { SimDisk } from "../../sim/disk/disk.ts";
 import { Prng } from "../../sim/prng.ts";
 import { Engine } from "../../src/engine/engine.ts";
-import { encodeBatchNumber } from "../../src/engine/executor/batch.ts";
 import { encodeArguments } from "../../src/engine/executor/transaction.ts";
 import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
 import { encodeEngineVersion, engineVersionMax } from "../../src/engine/version.ts";
@@ -101,8 +100,8 @@ class Entries {
   ): void {
     const time = Buffer.alloc(8);
     time.writeDoubleLE(timeMs);
-    const commands = lines.map((line) => encodeArguments(line.split(" ").map((word) => Buffer.from(word))));
-    const items = number === undefined ? commands : [encodeBatchNumber(...number), ...commands];
+    const commands = number === undefined ? lines : [`SESSION BATCH ${number.join(" ")}`, ...lines];
+    const items = commands.map((line) => encodeArguments(line.split(" ").map((word) => Buffer.from(word))));
     const bytes = items.map(({ bytes, from, to }) =>
       Buffer.concat([Buffer.alloc(1), bytes.subarray(from, to)]),
     );

@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { encodeBatchNumber } from "./batch.ts";
 import { loggedCommands } from "./logged-commands.ts";
 import { encodeArguments, encodeTransaction } from "./transaction.ts";
 
@@ -9,7 +8,7 @@ test("batch and transaction numbers are shown before the commands that they appl
   const number = ["SESSION", "ID", "17", "3", "2"].map((word) => Buffer.from(word));
   const watched = [{ db: 1, key: Buffer.from("k"), revision: 5 }];
   const items = [
-    encodeBatchNumber(9, 4),
+    encodeArguments(["SESSION", "BATCH", "9", "4"].map((word) => Buffer.from(word))),
     encodeArguments([...number, Buffer.from("DEL"), Buffer.from("k")]),
     encodeTransaction(watched, [{ db: 2, bytes: incr }], number),
   ];

@@ -90,7 +90,7 @@ export class ClusterTime {
   estimate(): number {
     const monotonicMs = this.#clock.monotonicMs();
     const passedMs = Math.max(0, monotonicMs - this.#monotonicMs);
-    const jumpMs = Math.max(0, this.#advancedMs - this.#seenAdvancedMs);
+    const jumpMs = Math.max(0, this.#advancedMs() - this.#seenAdvancedMs);
     this.#seenAdvancedMs += jumpMs;
     if (!this.#leads) return Math.floor(this.#timeMs + passedMs);
     const aheadMs = this.#timeMs + passedMs;
@@ -194,7 +194,7 @@ export class ClusterTime {
   /** Returns the offset from cluster time to another member's wall clock, if that member has reported it. */
   #aheadMsOf(id: NodeId): number | undefined {
     const other = this.#otherClocks.get(id);
-    return other && other.wallMs + this.#advancedMs + (this.#monotonicMs - other.atMs) - this.#timeMs;
+    return other && other.wallMs + this.#advancedMs() + (this.#monotonicMs - other.atMs) - this.#timeMs;
   }
 
   /**
@@ -262,12 +262,12 @@ export class ClusterTime {
     this.notBefore(timeMs);
   }
 
-  get #advancedMs(): number {
+  #advancedMs(): number {
     return this.#engine.settings?.advancedMs ?? 0;
   }
 
   #wallMs(): number {
-    return this.#clock.wallMs() + this.#advancedMs;
+    return this.#clock.wallMs() + this.#advancedMs();
   }
 
   #resetTo(timeMs: number): void {

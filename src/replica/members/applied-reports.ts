@@ -43,7 +43,8 @@ export class AppliedReports {
     const { leaderId: to, term } = consensus;
     if (to === undefined || to === id) return;
     const { index } = progress.applied;
-    const [sent, atMs] = [this.#sent, clock.monotonicMs()];
+    const sent = this.#sent;
+    const atMs = clock.monotonicMs();
     if (this.hasNewReads) this.#lastReadMs = atMs;
     this.hasNewReads = false;
     const hasObservers = atMs - this.#lastReadMs < readsExpectedMs || this.#parts.hasListeners();

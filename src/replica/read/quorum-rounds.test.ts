@@ -30,9 +30,9 @@ function asked(own: OwnState): Scene {
     () => scene.own,
     (message) => sent.push(message),
   );
-  const group = new ReadGroup({ mode: "quorum", quorum: 0, isCurrent: false }, 0);
+  const group = new ReadGroup({ mode: "quorum", quorum: 0, isCurrent: false }, 0, new Batch(new Slab()));
   group.pending = 1;
-  group.seal(0, new Batch(new Slab()));
+  group.seal(0);
   const scene: Scene = { own, rounds, sent, group };
   rounds.want(scene.group);
   rounds.begin(false);

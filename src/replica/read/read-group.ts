@@ -21,9 +21,9 @@ export function isLinearizable(mode: ReadMode): boolean {
 }
 
 /**
- * The reads of one event loop iteration that have the same consistency, and so share a read index:
+ * Reads that have the same consistency and arrived before the same batch or read index request, which confirms them all:
  *
- *     open ─► sealed ─► confirmed        any of them ─► abandoned
+ *     open ◄─► sealed ─► confirmed        any of them ─► abandoned
  */
 export class ReadGroup implements Consistency {
   readonly mode: ReadMode;
@@ -40,7 +40,7 @@ export class ReadGroup implements Consistency {
   bytes = 0;
   /** The entry that must be applied before the reads; Infinity until that is known. */
   readIndex: LogIndex = Number.POSITIVE_INFINITY;
-  /** The cluster time at the end of the iteration. Linearizable reads must not see keys that had expired by then. */
+  /** The cluster time at the end of the iteration of the last read. Linearizable reads must not see keys that had expired by then. */
   timeMs = 0;
   /** The reply to the reads that cannot be executed when their turn comes. */
   error: string | undefined = undefined;
@@ -48,9 +48,11 @@ export class ReadGroup implements Consistency {
   awaitsExpiry = false;
   isIndexRequested = false;
   #state: "open" | "sealed" | "confirmed" | "abandoned" = "open";
-  #nextBatch: Batch | undefined = undefined;
+  /** The batch of this member that was open when all the reads arrived; undefined once they are confirmed. */
+  #nextBatch: Batch | undefined;
 
-  constructor({ mode, quorum, isCurrent }: Consistency, sinceMs: number) {
+  constructor({ mode, quorum, isCurrent }: Consistency, sinceMs: number, openBatch: Batch) {
+    this.#nextBatch = openBatch;
     this.mode = mode;
     this.quorum = quorum;
     this.isCurrent = isCurrent;
@@ -72,13 +74,24 @@ export class ReadGroup implements Consistency {
     return this.needsIndex && !this.isCurrent && !this.isIndexRequested;
   }
 
-  /** Closes the group to further reads. `nextBatch` is a batch of this member that has not been proposed yet. */
-  seal(timeMs: number, nextBatch: Batch): void {
-    assert(this.#state === "open", "a group of reads is sealed once");
+  /** Closes the group at the end of an event loop iteration. */
+  seal(timeMs: number): void {
+    assert(this.#state === "open", "only an open group of reads is sealed");
     this.#state = "sealed";
     this.timeMs = timeMs;
-    this.#nextBatch = nextBatch;
     if (this.isCurrent) this.readIndex = 0;
+  }
+
+  /** Whether a read that arrives while `openBatch` is open belongs in this group. */
+  matches({ mode, quorum, isCurrent }: Consistency, openBatch: Batch): boolean {
+    if (openBatch !== this.#nextBatch) return false;
+    return mode === this.mode && quorum === this.quorum && isCurrent === this.isCurrent;
+  }
+
+  /** Opens a deferred group to further reads. */
+  reopen(): void {
+    assert(this.isDeferred, "a read index must be requested after all its reads have arrived");
+    this.#state = "open";
   }
 
   /**

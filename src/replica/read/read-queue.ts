@@ -12,6 +12,7 @@ import type { Origin, Request } from "../contract.ts";
 import { tooFewAnswers } from "../errors.ts";
 import { executeRead, executeReadBeforeExpiry, isPerformedByOrigin } from "../execute.ts";
 import { pipelineGapMs } from "../hold.ts";
+import { tickMs } from "../tick.ts";
 import type { Batch } from "../write/batch.ts";
 import type { WriteQueue } from "../write/write-queue.ts";
 import type { LongReads } from "./long-reads.ts";
@@ -161,9 +162,8 @@ export class ReadQueue {
   /** Closes the groups of this event loop iteration, and requests their read indexes. */
   seal(): void {
     if (this.#open.length > 0) {
-      const { time, writes } = this.#parts;
-      const timeMs = time.estimate();
-      for (const group of this.#open) group.seal(timeMs, writes.open);
+      const timeMs = this.#parts.time.estimate();
+      for (const group of this.#open) group.seal(timeMs);
       this.#open = [];
     }
     if (!this.#isIndexDue()) return;
@@ -179,7 +179,7 @@ export class ReadQueue {
    * none because the next batch confirms them. A timer ends that wait in case the commit does not come.
    */
   #isIndexDue(): boolean {
-    if (!this.#groups.some((group) => group.isDeferred)) return false;
+    if (!this.#groups.some(isDeferred)) return false;
     const { clock, host } = this.#parts;
     const waitMs = host.commitWaitMs();
     if (waitMs > 0 && !this.#hasDeferralTimer) {
@@ -201,12 +201,15 @@ export class ReadQueue {
     if (isAnyReady && !this.#answerOrigins(clock.monotonicMs() + sliceMs)) host.turnSoon();
     if (this.#isIndexDue()) host.turnSoon();
     this.#args.release();
-    this.#groups = this.#groups.filter((group) => {
-      const isNeeded = group.pending > 0 || this.#open.includes(group);
-      if (!isNeeded) this.#bytes -= group.bytes;
-      return isNeeded;
-    });
+    this.#groups = this.#groups.filter(this.#retain);
   }
+
+  /** Whether a group is still needed. If not, releases its memory. */
+  readonly #retain = (group: ReadGroup): boolean => {
+    const isNeeded = group.pending > 0 || this.#open.includes(group);
+    if (!isNeeded) this.#bytes -= group.bytes;
+    return isNeeded;
+  };
 
   /** Times out the reads that arrived before `beforeMs`. With `isLeaderless`, also those that need a leader. */
   expire(beforeMs: number, isLeaderless: boolean): void {
@@ -223,18 +226,25 @@ export class ReadQueue {
   }
 
   #join(wanted: Consistency): ReadGroup {
-    const { clock, host } = this.#parts;
-    let group = this.#open.find(
-      ({ mode, quorum, isCurrent }) =>
-        mode === wanted.mode && quorum === wanted.quorum && isCurrent === wanted.isCurrent,
-    );
-    if (group === undefined) {
-      group = new ReadGroup(wanted, clock.monotonicMs());
-      this.#open.push(group);
-      this.#groups.push(group);
-      host.turnSoon();
-    }
+    const group = this.#openGroupOf(wanted);
     group.pending++;
+    return group;
+  }
+
+  #openGroupOf(wanted: Consistency): ReadGroup {
+    const { clock, host, writes } = this.#parts;
+    for (const group of this.#open) if (group.matches(wanted, writes.open)) return group;
+    const nowMs = clock.monotonicMs();
+    let group = this.#groups.at(-1);
+    // The reads of a group time out together, so they must have arrived within a tick.
+    if (group?.isDeferred && group.matches(wanted, writes.open) && nowMs - group.sinceMs < tickMs)
+      group.reopen();
+    else {
+      group = new ReadGroup(wanted, nowMs, writes.open);
+      this.#groups.push(group);
+    }
+    this.#open.push(group);
+    host.turnSoon();
     return group;
   }
 
@@ -332,6 +342,10 @@ export class ReadQueue {
     if (error !== tooFewAnswers) writes.failedMs = clock.monotonicMs();
     return error!;
   }
+}
+
+function isDeferred(group: ReadGroup): boolean {
+  return group.isDeferred;
 }
 
 /** The heap memory of a `QueuedRead`. */

@@ -5,9 +5,13 @@ import { ReadGroup } from "./read-group.ts";
 import { ReadRounds } from "./read-rounds.ts";
 
 function sealed(): ReadGroup {
-  const group = new ReadGroup({ mode: "linearizable", quorum: 0, isCurrent: false }, 0);
+  const group = new ReadGroup(
+    { mode: "linearizable", quorum: 0, isCurrent: false },
+    0,
+    new Batch(new Slab()),
+  );
   group.pending = 1;
-  group.seal(0, new Batch(new Slab()));
+  group.seal(0);
   return group;
 }
 

@@ -7,6 +7,7 @@ import { observeReached } from "../../base/reached.ts";
 import { DONE, LATER } from "../contract.ts";
 import { noLeader, notCaughtUp, notStarted, staleOnly, tooFewAnswers } from "../errors.ts";
 import { HOLD, pipelineGapMs } from "../hold.ts";
+import { tickMs } from "../tick.ts";
 import type { Batch } from "../write/batch.ts";
 
 const value = '"v"';
@@ -61,6 +62,39 @@ test("only reads with the same consistency share a read index", () => {
   assert.deepEqual(reader.replies, []);
   run.confirm();
   assert.deepEqual(reader.replies, [value, value, value]);
+});
+
+test("deferred reads share a read index, unless they arrived a tick apart", () => {
+  const run = new ReadRun();
+  run.nextCommitMs = 50;
+  const readers = [0, tickMs - 1, 1].map((ms) => {
+    run.clock.advance(ms);
+    const reader = run.read("GET k");
+    run.turn();
+    return reader;
+  });
+  run.nextCommitMs = 0;
+  run.turn();
+  assert.deepEqual(
+    run.requested.map(({ pending }) => pending),
+    [2, 1],
+  );
+  run.confirm();
+  assert.deepEqual(repliesOf(...readers), [value, value, value]);
+});
+
+test("a batch that is proposed between two reads of one iteration confirms only the first", () => {
+  const run = new ReadRun();
+  run.nextCommitMs = 5;
+  const early = run.read("GET k");
+  run.writes.addTick();
+  const batch = run.propose();
+  const late = run.read("GET k");
+  run.turn();
+  batch.beginApplying(1);
+  batch.endApplying("applied");
+  run.turn();
+  assert.deepEqual(repliesOf(early, late), [value, ""]);
 });
 
 test("an applied batch confirms only the reads that arrived before it was proposed", () => {
@@ -262,6 +296,7 @@ test("without a leader, a sealed read fails early, requests no index and keeps i
   run.nextCommitMs = 5;
   const sealed = run.read("GET k");
   run.turn();
+  run.clock.advance(tickMs);
   const later = run.read("GET k");
   run.queue.expire(never, true);
   run.nextCommitMs = 0;

@@ -53,20 +53,20 @@ export class Departures {
     if (this.#parts.engine.rules.confirmedDelivery) this.#doubts.raised++;
   }
 
-  get #isPending(): boolean {
+  #isPending(): boolean {
     return this.#ids.size > 0 || this.#doubts.applied < this.#doubts.raised;
   }
 
   /** Whether all departures are applied, or in a batch that has been proposed. */
   get areProposed(): boolean {
-    if (!this.#isPending) return true;
+    if (!this.#isPending()) return true;
     const { reported, raised } = this.#doubts;
     return this.#batch?.isProposed === true && this.#unreported.length === 0 && reported === raised;
   }
 
   /** Adds the departures that the open batch lacks. */
   report(): void {
-    if (!this.#isPending) return;
+    if (!this.#isPending()) return;
     const { id, engine, queue } = this.#parts;
     const doubts = this.#doubts;
     if (queue === undefined || queue.open !== this.#batch) {

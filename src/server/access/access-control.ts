@@ -83,10 +83,10 @@ export class AccessControl {
    * loaded.
    */
   get isOpen(): boolean {
-    return this.#isOpen && this.#isCurrent;
+    return this.#isOpen && this.#isCurrent();
   }
 
-  get #isCurrent(): boolean {
+  #isCurrent(): boolean {
     const { changes } = this.#server.replica.store.users;
     return changes === this.#loadedChangeCount && this.configured.provisional === this.#unstored;
   }
@@ -98,7 +98,7 @@ export class AccessControl {
 
   /** All users by name. */
   get users(): ReadonlyMap<string, User> {
-    if (!this.#isCurrent && !this.#isReplacingState) {
+    if (!this.#isCurrent() && !this.#isReplacingState) {
       this.requirepass.adopt(!this.early.isCaughtUp || this.store.isCopy);
       const { users } = this.#server.replica.store;
       this.#loadedChangeCount = users.changes;

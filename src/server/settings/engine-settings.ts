@@ -45,7 +45,7 @@ export class EngineSettings {
         "KVORUM",
         "CONFIGURE",
         id,
-        this.#databases,
+        this.#databases(),
         id === parts.nodeId ? renamedCommands : "",
       ],
       onReply: () => this.#written(),
@@ -58,12 +58,12 @@ export class EngineSettings {
    * other databases may have keys.
    */
   get databases(): number {
-    return Math.max(this.#databases, this.#parts.replica.store.settings.databases);
+    return Math.max(this.#databases(), this.#parts.replica.store.settings.databases);
   }
 
   /** Whether `decide` admits every command in this database. */
   isSettled(db: number): boolean {
-    return db < this.#parts.replica.store.settings.databases && !this.#isPending;
+    return db < this.#parts.replica.store.settings.databases && !this.#isPending();
   }
 
   /** Returns "" to admit a command, an error to refuse it, or HOLD. */
@@ -72,14 +72,14 @@ export class EngineSettings {
     const db = typeof selected === "number" ? selected : state.db;
     if (this.isSettled(db)) return "";
     // The write decides whether a database above the configured number remains.
-    if (db === selected && db >= this.#databases && this.#hold(client) === HOLD) return HOLD;
+    if (db === selected && db >= this.#databases() && this.#hold(client) === HOLD) return HOLD;
     const usesNoData =
       command.group === "connection" || command.fullName === "info" || setsOnlyState(command);
     if (usesNoData && (state.transaction === undefined || !isQueued(command))) return "";
     const { replica } = this.#parts;
     if (db < replica.store.settings.databases && !readsSettings(command)) return "";
     if (db >= this.databases) return databaseOutOfRange;
-    if (!this.#isPending)
+    if (!this.#isPending())
       return `ERR database ${db} needs a newer release on all members: finish the upgrade`;
     return this.#hold(client);
   }
@@ -87,14 +87,14 @@ export class EngineSettings {
   /** Writes this member's settings unless they are stored. The leader also clears those of members that have left. */
   tick(): void {
     const { replica, nodeId } = this.#parts;
-    if (this.#isPending && isMember(replica, nodeId)) this.#reconciler.reconcile(nodeId);
+    if (this.#isPending() && isMember(replica, nodeId)) this.#reconciler.reconcile(nodeId);
     if (!replica.leads) return;
     for (const id of replica.store.settings.memberRenames.keys())
       if (!isMember(replica, nodeId, id)) this.#reconciler.reconcile(id);
   }
 
   /** The number that this member stores. With shards, locks and leases need a database other than 0. */
-  get #databases(): number {
+  #databases(): number {
     const { isSharded } = this.#parts.replica.store.shard;
     return Math.max(this.#configuredDatabases, isSharded ? limits.databases : 1);
   }
@@ -104,13 +104,13 @@ export class EngineSettings {
     return this.#held.hold(client);
   }
 
-  get #isPending(): boolean {
+  #isPending(): boolean {
     const { store } = this.#parts.replica;
     const { storedDatabases, memberRenames } = store.settings;
     const hasDatabases =
       storedDatabases === undefined
-        ? this.#databases === limits.databases
-        : storedDatabases >= this.#databases;
+        ? this.#databases() === limits.databases
+        : storedDatabases >= this.#databases();
     const hasRenames = (memberRenames.get(this.#parts.nodeId) ?? "") === this.#renames;
     return !(hasDatabases && hasRenames) && !this.#reconciler.awaitsUpgrade;
   }
@@ -122,7 +122,7 @@ export class EngineSettings {
         "until all members are upgraded, there are 16 databases, and scripts ignore rename-command",
       );
     clock.nextTurn(() => {
-      if (!this.#isPending) this.#held.release();
+      if (!this.#isPending()) this.#held.release();
     });
   }
 }

@@ -126,11 +126,11 @@ export class Accesses {
         this.#readCell = this.#step(nowMs) | 0;
       }
       if (this.#hasReadCells) keys.uses.setUse(hash, this.#readCell);
-      else this.#recentReads.add(hash ^ keys.salt, this.#readCell);
+      else this.#recentReads().add(hash ^ keys.salt, this.#readCell);
     }
   }
 
-  get #recentReads(): RecentReads {
+  #recentReads(): RecentReads {
     this.#recent ??= new RecentReads();
     return this.#recent;
   }
@@ -147,7 +147,7 @@ export class Accesses {
     if (readMs <= this.lastReadMs(keys, hash, nowMs)) return;
     const cell = this.#step(Math.min(readMs, nowMs)) | 0;
     if (this.kind === "lru" || this.#hasReadCells) keys.uses.setUse(hash, cell);
-    else this.#recentReads.merge(hash ^ keys.salt, cell);
+    else this.#recentReads().merge(hash ^ keys.salt, cell);
   }
 
   /** Decodes an LRU cell. Cells wrap around after two years, and may be slightly later than `nowMs`. */
