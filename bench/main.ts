@@ -5,14 +5,16 @@ import { describeMachine } from "./measure/machine.ts";
 import { type Options, readOptions, UsageError, usage } from "./options.ts";
 import { installReleases, type Product } from "./peers/releases.ts";
 import { leaveServerCore, whyImpossible } from "./programs.ts";
+import { headline, headlineTable } from "./report/headline.ts";
 import { metricLines } from "./report/markdown.ts";
 import { page } from "./report/page.ts";
 import { publish } from "./report/publish.ts";
+import { selections } from "./report/published.ts";
 import { table, warnings } from "./report/terminal.ts";
 import type { Results, RowResult } from "./results.ts";
 import type { Row } from "./row.ts";
 import { rows } from "./rows/index.ts";
-import { runRow } from "./run-row.ts";
+import { resultNameOf, runRow } from "./run-row.ts";
 
 /** `npm run bench` measures kvorum side by side with its peers. See bench/README.md. */
 const resultsFolder = join(import.meta.dirname, "../../bench-results");
@@ -52,17 +54,22 @@ async function measure(options: Options): Promise<void> {
   const hasValkey = head.machine.versions.Valkey !== undefined && customPeer === undefined;
   for (const row of wanted) {
     const products: Product[] = row.includesValkey && hasValkey ? ["Redis", "Valkey"] : ["Redis"];
-    for (const product of products)
-      done.push(await runRow(row, { ...options, product, note: (text) => console.error(text) }));
+    for (const product of products) {
+      const metrics = metricsOf(resultNameOf(row, product), options);
+      if (metrics?.length === 0) continue;
+      done.push(await runRow(row, { ...options, product, metrics, note: (text) => console.error(text) }));
+    }
     // Save after each row, so that results survive a failure of the next one.
     save({ ...head, rows: done }, folder, options.json);
   }
   show({ ...head, rows: done });
+  if (options.tablesOf === "README" && !hasCustomServers) console.log(headlineTable({ ...head, rows: done }));
   console.log(`\n${join(folder, "report.html")}`);
 }
 
 /** Returns the selected rows, without those that cannot measure the server that the options name. */
-function wantedRows({ only, ours, against, baseline, bare }: Options): Row[] {
+function wantedRows(options: Options): Row[] {
+  const { only, ours, against, baseline, bare } = options;
   const isPossible = (row: Row): boolean =>
     (bare === undefined || row.supportsBare === true) &&
     (baseline === undefined || (row.supportsBaseline ?? !row.isCluster)) &&
@@ -72,7 +79,20 @@ function wantedRows({ only, ours, against, baseline, bare }: Options): Row[] {
     throw new UsageError(
       `${impossible.name} cannot run with this use of --bare, --baseline, --ours or --against`,
     );
-  return rows.filter((row) => (only.length === 0 ? isPossible(row) : only.includes(row.name)));
+  const isShown = (row: Row): boolean => metricsOf(row.name, options)?.length !== 0;
+  const hidden = rows.find((row) => only.includes(row.name) && !isShown(row));
+  if (hidden !== undefined)
+    throw new UsageError(`the ${options.tablesOf} does not show ${hidden.name}: use --only by itself`);
+  return rows.filter((row) =>
+    only.length === 0 ? isPossible(row) && isShown(row) : only.includes(row.name),
+  );
+}
+
+/** Returns the metrics of a row that the selected tables show, or undefined if all are wanted. */
+function metricsOf(name: string, { tablesOf }: Options): string[] | undefined {
+  if (tablesOf === undefined) return undefined;
+  const lines = Object.values(tablesOf === "README" ? headline : selections).flat();
+  return lines.filter(([row]) => row === name).map(([, metric]) => metric);
 }
 
 /** Turns signals into process.exit(), whose handler in programs.ts kills the servers. */

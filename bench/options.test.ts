@@ -40,6 +40,7 @@ test("a mistake is told in one sentence", () => {
   refuses(["--bare", "tree"], /--bare: give none or map/);
   refuses(["--baseline", import.meta.dirname], /is not a built checkout/);
   refuses(["--baseline", ".", "--against", "other PORT"], /use only one/);
+  refuses(["--headline", "--manual"], /use only one/);
   refuses(["--publish"], /with --from FILE/);
   refuses(["--fast"], /--fast/);
 });

@@ -6,6 +6,8 @@ import { type StoreName, stores } from "./peers/bare/store.ts";
 export interface Options {
   /** Names of the rows to run. Empty means all. */
   readonly only: readonly string[];
+  /** The document whose tables select the workloads. Undefined means all workloads. */
+  readonly tablesOf: "README" | "manual" | undefined;
   readonly isQuick: boolean;
   /** Number of pairs of runs, or undefined for the default. */
   readonly pairs: number | undefined;
@@ -34,11 +36,13 @@ export class UsageError extends Error {}
 export const usage = `npm run bench -- [options]
 
   --only NAME[,NAME]   run only these rows
+  --headline           run only the workloads of the README's table, and print it
+  --manual             run only the workloads of the manual's tables
   --quick              smoke test with two pairs and small sizes
   --pairs N            number of pairs of runs (default: 3)
   --json FILE          also write the results to FILE
   --from FILE          render the report from existing results
-  --publish            with --from: update the measured rows in the manual's tables and chart
+  --publish            with --from: update the measured rows in the README and the manual
   --baseline FOLDER    compare with this built checkout of kvorum instead of Redis or etcd
   --against "COMMAND"  compare with this server instead of Redis; PORT stands for its port,
                        as in "node ../other/bin/kvorum.js start --memory --listen 127.0.0.1:PORT",
@@ -59,8 +63,11 @@ export function readOptions(args: readonly string[], rowNames: readonly string[]
     throw new UsageError("--publish: name the results with --from FILE");
   if (values.baseline !== undefined && values.against !== undefined)
     throw new UsageError("--baseline and --against both replace the peer: use only one");
+  if (values.headline && values.manual)
+    throw new UsageError("--manual includes the workloads of --headline: use only one");
   return {
     only,
+    tablesOf: values.headline ? "README" : values.manual ? "manual" : undefined,
     isQuick: values.quick ?? false,
     pairs: pairsOf(values.pairs),
     json: values.json,
@@ -102,6 +109,8 @@ function commandOf(option: string, text: string | undefined): string[] | undefin
 
 interface Values {
   readonly only?: string;
+  readonly headline?: boolean;
+  readonly manual?: boolean;
   readonly quick?: boolean;
   readonly pairs?: string;
   readonly json?: string;
@@ -120,6 +129,8 @@ function parse(args: readonly string[]): Values {
       args: [...args],
       options: {
         only: { type: "string" },
+        headline: { type: "boolean" },
+        manual: { type: "boolean" },
         quick: { type: "boolean" },
         pairs: { type: "string" },
         json: { type: "string" },

@@ -52,6 +52,19 @@ export interface Bench {
   dataFolder(): string;
   /** Alternates our runs with the peer's: A B B A … */
   inPairs<T>(what: string, ours: PairRun<T>, peer: PairRun<T> | undefined, count?: number): Promise<Pairs<T>>;
+  /**
+   * Warms up each side until its CPU time per operation has stopped falling, and then alternates their runs. It runs
+   * nothing, and returns no pairs, for a workload that is not wanted. `patienceMs` is for a load that makes few calls per
+   * second, and so warms up Node.js slowly.
+   */
+  inWarmPairs<T extends { readonly cpuMicrosPerOp: number }>(
+    label: string,
+    ours: () => Promise<T>,
+    peer: (() => Promise<T>) | undefined,
+    patienceMs?: number,
+  ): Promise<Pairs<T>>;
+  /** Whether this run must measure any metric whose name starts with the words of `label`. */
+  wants(label: string): boolean;
   /** Prints a progress message. */
   note(text: string): void;
   /** Records a command for the report. */

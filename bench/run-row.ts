@@ -1,4 +1,5 @@
 import { DataFolders } from "./data-folders.ts";
+import { usualPatienceMs, warmUp } from "./load/warm-up.ts";
 import { watchDisturbance } from "./measure/disturbance.ts";
 import { UsageError } from "./options.ts";
 import { inPairs, type PairRun } from "./pairs.ts";
@@ -9,7 +10,7 @@ import { startRedis } from "./peers/redis.ts";
 import { type Product, programOf } from "./peers/releases.ts";
 import { startServer } from "./peers/server.ts";
 import { shown } from "./programs.ts";
-import type { RowResult } from "./results.ts";
+import type { Findings, RowResult } from "./results.ts";
 import type { Bench, Row, Start } from "./row.ts";
 
 export interface RunOptions {
@@ -21,6 +22,8 @@ export interface RunOptions {
   readonly bare: StoreName | undefined;
   /** The peer of a single node, unless `against` or `baseline` is set. */
   readonly product: Product;
+  /** The metrics to measure; undefined for all. A row may measure others too. */
+  readonly metrics: readonly string[] | undefined;
   readonly note: (text: string) => void;
 }
 
@@ -37,18 +40,35 @@ export async function runRow(row: Row, options: RunOptions): Promise<RowResult> 
   const { baseline, product } = options;
   const against = baseline === undefined ? options.against : [baseline];
   return {
-    name: product === "Redis" ? row.name : `${row.name}-valkey`,
+    name: resultNameOf(row, product),
     work: row.work,
     peer: against === undefined ? row.peer.replace("Redis", product) : shown(against),
     commands: [...commands],
     seconds: Math.round((performance.now() - startedAt) / 1_000),
     disturbance: disturbance(),
+    ...withoutSkipped(findings),
+  };
+}
+
+/** Returns the name under which the results of a row are stored. */
+export function resultNameOf({ name }: Row, product: Product): string {
+  return product === "Redis" ? name : `${name}-valkey`;
+}
+
+/** Removes the metrics and bars of the workloads that were not wanted. */
+function withoutSkipped(findings: Findings): Findings {
+  const isMeasured = ({ ours }: { readonly ours: readonly number[] }): boolean => ours.length > 0;
+  return {
     ...findings,
+    figures: findings.figures.filter(isMeasured),
+    charts: findings.charts.map((chart) =>
+      chart.kind === "bars" ? { ...chart, groups: chart.groups.filter(isMeasured) } : chart,
+    ),
   };
 }
 
 function benchOf(row: Row, options: RunOptions, commands: Set<string>, folders: DataFolders): Bench {
-  const { isQuick, ours, against, baseline, bare, product, note } = options;
+  const { isQuick, ours, against, baseline, bare, product, metrics, note } = options;
   const startOwn = bare === undefined ? startKvorum : () => startBare(bare);
   const startOther: Start = (storage) =>
     baseline === undefined ? startRedis(storage, programOf(product)) : startKvorum(storage, baseline);
@@ -61,7 +81,7 @@ function benchOf(row: Row, options: RunOptions, commands: Set<string>, folders: 
     };
   };
   const pairsOfRow = options.pairs ?? (isQuick ? quickPairs : pairs);
-  return {
+  const bench: Bench = {
     isQuick,
     pairs: pairsOfRow,
     peerName: (against ?? baseline) === undefined ? product : "the peer",
@@ -80,9 +100,22 @@ function benchOf(row: Row, options: RunOptions, commands: Set<string>, folders: 
       };
       return inPairs(count, announced(runOurs, "kvorum"), runPeer && announced(runPeer, "peer"));
     },
+    inWarmPairs: async (label, runOurs, runPeer, patienceMs = usualPatienceMs) => {
+      if (!bench.wants(label)) return { ours: [], peer: [] };
+      const warm = async (side: string, run: typeof runOurs, ms: number): Promise<void> => {
+        if (isQuick) await run();
+        else say(`${label}, ${side} is warm after ${Math.round((await warmUp(run, ms)) / 1_000)} s`);
+      };
+      await warm("kvorum", runOurs, patienceMs);
+      if (runPeer !== undefined)
+        await warm("peer", runPeer, baseline === undefined ? usualPatienceMs : patienceMs);
+      return bench.inPairs(label, runOurs, runPeer);
+    },
+    wants: (label) => metrics?.some((metric) => `${metric} `.startsWith(`${label} `)) ?? true,
     note: say,
     started: (command) => commands.add(command),
   };
+  return bench;
 }
 
 /**

@@ -2,6 +2,7 @@ import { join } from "node:path";
 import type { Cores } from "../programs.ts";
 import type { ClientKind } from "./clients.ts";
 import type { MixLatencyMs } from "./mix-latency.ts";
+import type { Report } from "./redis-benchmark.ts";
 import { run } from "./run.ts";
 
 export interface ClientLoad {
@@ -14,11 +15,9 @@ export interface ClientLoad {
   readonly requests: number;
 }
 
-export interface ClientMeasured {
-  readonly opsPerSecond: number;
+export interface ClientMeasured extends Report {
   /** CPU time of the client process per operation. */
   readonly cpuMicrosPerOp: number;
-  readonly latencyMs: { readonly p50: number; readonly p99: number };
   readonly mixMs?: MixLatencyMs;
   /** Bytes of JavaScript heap allocated per operation, including the caller's own allocations. */
   readonly allocatedBytesPerOp: number;

@@ -12,6 +12,8 @@ export interface ClosedLoad {
   readonly connections: number;
   readonly keys: number;
   readonly requests: number;
+  /** Ends the load after this time, even if requests are left. */
+  readonly seconds?: number;
   /** Whether to use each key once, in sequence, instead of random keys. */
   readonly inSequence?: boolean;
   /** Replaces one in this many GETs with a SET. Only for the Redis protocol. */
@@ -41,13 +43,14 @@ export function closedLoad({ ports, pids }: ClosedTarget, load: ClosedLoad): Pro
 
 export function closedLoadCommand(ports: string, load: ClosedLoad): string[] {
   const { protocol, command, connections, keys, requests, writeEvery, inSequence = false } = load;
-  const { ttlMs, requestsPerSecond } = load;
+  const { ttlMs, requestsPerSecond, seconds } = load;
   return [
     ...[process.execPath, program, "--protocol", protocol, "--ports", ports, "--command", command],
     ...["--connections", String(connections), "--keys", String(keys), "--requests", String(requests)],
     ...(writeEvery === undefined ? [] : ["--write-every", String(writeEvery)]),
     ...(ttlMs === undefined ? [] : ["--ttl-ms", String(ttlMs)]),
     ...(requestsPerSecond === undefined ? [] : ["--rate", String(requestsPerSecond)]),
+    ...(seconds === undefined ? [] : ["--seconds", String(seconds)]),
     ...(inSequence ? ["--in-sequence"] : []),
   ];
 }

@@ -37,6 +37,8 @@ export interface Measured {
   readonly mixMs?: MixLatencyMs;
   /** CPU time of the server per operation, including all its threads and child processes. */
   readonly cpuMicrosPerOp: number;
+  /** The same for each member of a cluster. `cpuMicrosPerOp` is their sum. */
+  readonly memberMicrosPerOp: readonly number[];
   /** CPU utilization of the server and of the generator. A value near 1 identifies the bottleneck. */
   readonly serverBusy: number;
   readonly generatorBusy: number;
@@ -54,21 +56,29 @@ export function redisBenchmark(server: Target, load: Load, cores: Cores = loadCo
   return measured(server.pids, load.requests, async () => parseCsv(await run(command, cores)));
 }
 
+/** What a load generator prints. */
+export interface Report extends Pick<Measured, "opsPerSecond" | "latencyMs"> {
+  /** The number of operations, if the generator decides it. */
+  readonly operations?: number;
+}
+
 /** Runs a load generator and measures the CPU usage of both it and the servers. */
 export async function measured(
   pids: readonly number[],
   requests: number,
-  generator: () => Promise<Pick<Measured, "opsPerSecond" | "latencyMs">>,
+  generator: () => Promise<Report>,
 ): Promise<Measured> {
   const startedAt = performance.now();
-  const serverBefore = cpuMicros(pids);
+  const serversBefore = pids.map((pid) => cpuMicros([pid]));
   const generatorBefore = endedChildrenMicros();
-  const report = await generator();
+  const { operations = requests, ...report } = await generator();
   const elapsedMicros = (performance.now() - startedAt) * 1_000;
-  const serverMicros = cpuMicros(pids) - serverBefore;
+  const memberMicros = pids.map((pid, i) => cpuMicros([pid]) - serversBefore[i]!);
+  const serverMicros = memberMicros.reduce((sum, micros) => sum + micros, 0);
   return {
     ...report,
-    cpuMicrosPerOp: serverMicros / requests,
+    cpuMicrosPerOp: serverMicros / operations,
+    memberMicrosPerOp: memberMicros.map((micros) => micros / operations),
     serverBusy: serverMicros / elapsedMicros,
     generatorBusy: (endedChildrenMicros() - generatorBefore) / elapsedMicros,
   };
@@ -97,7 +107,7 @@ export function redisBenchmarkCommand(port: string, load: Load): string[] {
 }
 
 /** Reads the output of `redis-benchmark --csv` with one test. */
-export function parseCsv(output: string): Pick<Measured, "opsPerSecond" | "latencyMs"> {
+export function parseCsv(output: string): Report {
   const lines = output.split("\n").filter((line) => line.startsWith('"'));
   const [names, values, ...more] = lines.map((line) => line.slice(1, -1).split('","'));
   if (names === undefined || values === undefined || more.length > 0) {

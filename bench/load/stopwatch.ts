@@ -1,5 +1,8 @@
 import { createHistogram } from "node:perf_hooks";
-import type { Measured } from "./redis-benchmark.ts";
+import type { Report } from "./redis-benchmark.ts";
+
+/** The fraction by which a generator extends its load before it starts the stopwatch, so that its own code is compiled. */
+export const warmUpPart = 0.2;
 
 /** Measures a load inside its generator and prints the result in the format that `measured` parses. */
 export class Stopwatch {
@@ -10,7 +13,7 @@ export class Stopwatch {
     this.#latency.record(Math.max(1, Math.round(latencyMs * 1_000)));
   }
 
-  result(operations: number): Pick<Measured, "opsPerSecond" | "latencyMs"> {
+  result(operations: number): Report {
     const seconds = (performance.now() - this.#startMs) / 1_000;
     const ms = (percent: number): number => this.#latency.percentile(percent) / 1_000;
     return {
@@ -19,7 +22,8 @@ export class Stopwatch {
     };
   }
 
+  /** Prints the result. The servers' CPU time also covers the generator's warm-up, so its operations count too. */
   print(operations: number): void {
-    console.log(JSON.stringify(this.result(operations)));
+    console.log(JSON.stringify({ ...this.result(operations), operations: operations * (1 + warmUpPart) }));
   }
 }

@@ -1,28 +1,48 @@
-export interface WarmUp {
-  /** The least duration of the warm-up. */
-  readonly ms: number;
-  /** The intended duration of one run. */
-  readonly runMs: number;
-  readonly requestsMin: number;
+/** Runs are averaged over at least this time, because /proc counts CPU time in steps of 10 ms. */
+const stepMs = 1_000;
+/** A step counts as cheaper if its CPU time per operation is below this fraction of the lowest so far. */
+const cheaperBelow = 0.97;
+/** The patience for a load that saturates the server, and for a slower one. V8 optimizes code by the number of calls. */
+export const usualPatienceMs = 4_000;
+export const slowPatienceMs = 12_000;
+/** Ends the warm-up of a server whose CPU time keeps falling. */
+const warmUpMsMax = 180_000;
+
+/**
+ * Repeats a load until the server's CPU time per operation has not fallen for `patienceMs`, because V8 optimizes code
+ * for tens of seconds. Returns the duration in ms.
+ */
+export async function warmUp(
+  run: () => Promise<{ readonly cpuMicrosPerOp: number }>,
+  patienceMs: number,
+  nowMs: () => number = () => performance.now(),
+): Promise<number> {
+  const startMs = nowMs();
+  let lowest = { micros: Number.POSITIVE_INFINITY, atMs: startMs };
+  do {
+    const endMs = nowMs() + stepMs;
+    const runs: number[] = [];
+    do runs.push((await run()).cpuMicrosPerOp);
+    while (nowMs() < endMs);
+    const micros = runs.reduce((sum, each) => sum + each) / runs.length;
+    if (micros < cheaperBelow * lowest.micros) lowest = { micros, atMs: nowMs() };
+  } while (nowMs() - lowest.atMs < patienceMs && nowMs() - startMs < warmUpMsMax);
+  return nowMs() - startMs;
 }
 
 /**
- * Repeats a load, and returns a function that runs it once more. The number of requests follows the measured
- * throughput, which differs by a factor of 100 between workloads.
+ * Returns a function that runs a load for about `runMs`. The number of requests follows the throughput of the previous
+ * run, which differs by a factor of 100 between workloads.
  */
-export async function warmUp<Run extends { readonly opsPerSecond: number }>(
-  { ms, runMs, requestsMin }: WarmUp,
+export function runsOfDuration<Run extends { readonly opsPerSecond: number }>(
+  runMs: number,
+  requestsMin: number,
   load: (requests: number) => Promise<Run>,
-): Promise<() => Promise<Run>> {
+): () => Promise<Run> {
   let requests = requestsMin;
-  const run = async (): Promise<Run> => {
+  return async () => {
     const result = await load(requests);
     requests = Math.max(requestsMin, Math.round((result.opsPerSecond * runMs) / 1_000));
     return result;
   };
-  const endMs = performance.now() + ms;
-  await run();
-  do await run();
-  while (performance.now() < endMs);
-  return run;
 }

@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { until } from "../../test/support/until.ts";
 import { DataFolders } from "../data-folders.ts";
 import { closedLoad } from "../load/closed-load.ts";
 import { keyOf, valueBytes } from "../load/set-batch.ts";
@@ -21,11 +20,15 @@ test("all bare members execute the writes of both protocols", async () => {
   const ports = cluster.specs.map(({ etcdPort }) => etcdPort);
   const load = { protocol: "etcd", command: "put", connections: 6, keys: 100, requests: 100 } as const;
   await closedLoad({ ports, pids: cluster.pids }, { ...load, inSequence: true });
-  // A follower executes an entry when the next one arrives.
-  for (const key of ["first", "second"]) await ask(cluster.specs[1]!.port, "SET", key, "value");
-  for (const { port } of cluster.specs) {
-    await until(async () => (await ask(port, "GET", "first")) !== null);
-    assert.equal(await ask(port, "GET", "first"), "value");
+  for (const { port } of cluster.specs)
     assert.equal(await ask(port, "GET", keyOf(99)), "x".repeat(valueBytes));
+});
+
+test("a read at any bare member sees the last acknowledged write", async () => {
+  using folders = new DataFolders();
+  await using cluster = await Cluster.start(bareMembers("map"), 3, () => folders.make());
+  for (const writer of cluster.specs) {
+    await ask(writer.port, "SET", "key", writer.id);
+    for (const { port } of cluster.specs) assert.equal(await ask(port, "GET", "key"), writer.id);
   }
 });

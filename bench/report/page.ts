@@ -85,6 +85,6 @@ function allFigures(row: RowResult): Html {
 function method(): Html {
   return html`<section>
 <h2>How it was measured</h2>
-<p>Both servers run on the same core, the load generator on another one. Runs alternate, A B B A …, after both servers were warmed up; a ratio is taken within each pair, and the median of the ratios is quoted with the minimum and maximum. CPU is the user and system time of all processes and threads of a server, divided by the number of operations.</p>
+<p>Both servers run on the same core, the load generator on another one. Runs alternate, A B B A …, after the CPU time per operation has stopped falling on both servers; a ratio is taken within each pair, and the median of the ratios is quoted with the minimum and maximum. CPU is the user and system time of all processes and threads of a server, divided by the number of operations.</p>
 </section>`;
 }

@@ -1,4 +1,4 @@
-type Selection = readonly [row: string, metric: string, label: string, peerName: string];
+export type Selection = readonly [row: string, metric: string, label: string, peerName: string];
 
 /** The metrics that the manual shows, by table. */
 export const selections: Readonly<Record<string, readonly Selection[]>> = {
@@ -25,6 +25,8 @@ export const selections: Readonly<Record<string, readonly Selection[]>> = {
   ],
   "Three durable nodes": [
     ["durable-mix", "default 10 % SET, all members throughput", "GET with 10 % SET", "durable Redis"],
+    ["durable-mix", "floor throughput", "GET with 10 % SET", "bare Node.js"],
+    ["cold-start", "first seconds throughput", "GET with 10 % SET, first 12 s", "durable Redis"],
     [
       "durable-mix-5ms",
       "default 10 % SET, all members throughput",
@@ -98,6 +100,22 @@ export const selections: Readonly<Record<string, readonly Selection[]>> = {
     ["etcd-watch", "to 100 p50", "Delivery to 100 watches, median", "etcd"],
     ["failover-kill", "p50", "Pause after the leader is killed, median", "etcd"],
     ["failover-cut", "p50", "Pause after the leader is partitioned, median", ""],
+  ],
+  "CPU time": [
+    ["durable-mix", "default 10 % SET, all members CPU", "GET with 10 % SET, all members", "durable Redis"],
+    [
+      "durable-mix",
+      "default 10 % SET, all members CPU of the busiest member",
+      "The busiest member",
+      "durable Redis",
+    ],
+    ["durable-mix", "floor CPU of the busiest member", "The busiest member", "bare Node.js"],
+    [
+      "cold-start",
+      "first seconds CPU of the busiest member",
+      "The busiest member, first 12 s",
+      "durable Redis",
+    ],
   ],
   Resources: [
     ["memory-per-key", "10 M keys", "Memory, 10 million keys", "Redis"],

@@ -1,9 +1,12 @@
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import type { Results, RowResult } from "../results.ts";
+import { headline, headlineTable, updateHeadline } from "./headline.ts";
 import { metricLines, updateTables } from "./markdown.ts";
 import { page } from "./page.ts";
 import { publish } from "./publish.ts";
+import { selections } from "./published.ts";
 import { ratioChart } from "./ratio-chart.ts";
 import { table, warnings } from "./terminal.ts";
 
@@ -82,6 +85,31 @@ const manual = manualLines.join("\n");
 test("quick runs and runs with other servers cannot be published", () => {
   for (const flags of [{ isQuick: true }, { hasCustomServers: true }])
     assert.throws(() => publish({ ...results, rows: [], ...flags }), /measure again/);
+});
+
+test("only results of the container image's Node.js release can be published", () => {
+  assert.throws(() => publish({ ...results, rows: [] }), /measure again with Node\.js 24/);
+});
+
+test("the README's table has the lines of --headline, which the manual shows too", () => {
+  const readme = readFileSync(new URL("../../../README.md", import.meta.url), "utf8");
+  const lines = Object.values(headline).flat();
+  const inManual = Object.values(selections).flat();
+  assert.equal(updateHeadline(readme, { ...results, rows: [] }), readme);
+  for (const [name, metric, label] of lines) {
+    assert.ok(readme.includes(`\n| ${label} |`), label);
+    assert.ok(
+      inManual.some((line) => line[0] === name && line[1] === metric),
+      label,
+    );
+  }
+});
+
+test("the headline rounds a throughput, and keeps the lines that were not measured", () => {
+  const kept = "| etcd put | 1/s | Three members of etcd | 2.0x |\n";
+  const text = headlineTable(results, `| \`SET\` | 1/s | Redis | 2.0x |\n${kept}`);
+  assert.ok(text.includes("| `SET` | 91,000/s | Redis | 0.91x |\n"), text);
+  assert.ok(text.endsWith(kept), text);
 });
 
 test("publishing replaces only the measured lines, and marks disturbed rows", () => {

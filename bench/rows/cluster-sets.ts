@@ -25,10 +25,7 @@ export async function measureSets(
     const label = `c${load.connections} P${load.pipeline}`;
     bench.started(shown(pinned(sharedCores, redisBenchmarkCommand("PORT", load))));
     const on = (side: () => Promise<Target>) => async () => redisBenchmark(await side(), load, sharedCores);
-    bench.note(`${label}, warming up`);
-    await on(ours)();
-    await on(peer)();
-    cases.push({ label, runs: await bench.inPairs(label, on(ours), on(peer)) });
+    cases.push({ label, runs: await bench.inWarmPairs(label, on(ours), on(peer)) });
   }
   return findingsOf(cases, [sharedCoresRemark(cases, bench.peerName)]);
 }

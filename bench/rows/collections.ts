@@ -84,8 +84,7 @@ async function measure(bench: Bench, pipeline: number): Promise<Findings> {
     const divisor = (pipeline === 1 ? singleDivisor : 1) * (bench.isQuick ? quickDivisor : 1);
     const load = loadOf(work, pipeline, Math.ceil(work.requests / divisor));
     bench.started(shown(pinned(loadCore, redisBenchmarkCommand("PORT", load))));
-    for (const server of [ours, peer]) await redisBenchmark(server, load);
-    const runs = await bench.inPairs(
+    const runs = await bench.inWarmPairs(
       label,
       () => redisBenchmark(ours, load),
       () => redisBenchmark(peer, load),

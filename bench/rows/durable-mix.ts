@@ -3,9 +3,11 @@ import type { ClientKind } from "../load/clients.ts";
 import { type ClosedLoad, closedLoad, closedLoadCommand } from "../load/closed-load.ts";
 import { fill } from "../load/fill.ts";
 import type { MixLatencyMs } from "../load/mix-latency.ts";
+import { type Measured, measured } from "../load/redis-benchmark.ts";
 import { valueBytes } from "../load/set-batch.ts";
-import { warmUp } from "../load/warm-up.ts";
-import { type Pairs, pick } from "../pairs.ts";
+import { runsOfDuration, slowPatienceMs, usualPatienceMs } from "../load/warm-up.ts";
+import { pick } from "../pairs.ts";
+import { bareMembers } from "../peers/bare-servers.ts";
 import type { Cluster, ClusterKind } from "../peers/cluster.ts";
 import { kvorumVoters, withOptions, withProgram } from "../peers/kvorum-cluster.ts";
 import { durableRedis } from "../peers/redis-replicas.ts";
@@ -13,33 +15,27 @@ import { SlowDisk } from "../peers/slow-disk.ts";
 import { pinned, sharedCores, shown } from "../programs.ts";
 import type { Figure, Findings } from "../results.ts";
 import type { Bench, Row } from "../row.ts";
-import { startCluster } from "./cluster-peers.ts";
+import { leaderOf, startCluster } from "./cluster-peers.ts";
+import { type Case, cpuFiguresOf } from "./measured.ts";
 
 const keys = 10_000;
 const connections = 50;
 const slowSyncMs = 5;
-const cacheLoad = { requestsPerSecond: 2_000, ttlMs: 300 } as const;
+const ttlMs = 300;
 const readModes = { default: [], leased: ["--read-mode", "lease"] } as const;
-/** The approximate durations of a run, and of kvorum's warm-up before the first workload and each later one. */
+/** The approximate duration of a run, and the duration of a run on a new cluster. */
 const durations = {
-  full: { runMs: 2_000, firstWarmUpMs: 8_000, warmUpMs: 2_000 },
-  quick: { runMs: 100, firstWarmUpMs: 0, warmUpMs: 0 },
+  full: { runMs: 2_000, coldSeconds: 12 },
+  quick: { runMs: 100, coldSeconds: 1 },
 } as const;
-/** V8 optimizes code by the number of calls, which a fixed rate reaches this much later than a closed loop. */
-const fixedRateWarmUpFactor = 4;
 const requestsMin = 500;
-
-interface Run {
-  readonly opsPerSecond: number;
-  readonly mixMs?: MixLatencyMs;
-}
 
 interface Workload {
   readonly label: string;
   /** Whether the throughput is given instead of measured. */
   readonly hasFixedRate: boolean;
   command(requests: number): string[];
-  run(cluster: Cluster, requests: number): Promise<Run>;
+  run(cluster: Cluster, requests: number): Promise<Measured>;
 }
 
 interface Plan {
@@ -47,36 +43,51 @@ interface Plan {
   readonly syncMs: number;
   readonly modes: readonly (keyof typeof readModes)[];
   readonly workloads: readonly Workload[];
+  /** The workload in which kvorum is also compared with bare Node.js servers. */
+  readonly floor?: Workload;
 }
 
 const data = `of ${valueBytes} B over 10 k random keys`;
 const spread = `${connections} connections spread over all three durable members`;
 const slow = `${slowSyncMs} ms added to every sync of both sides`;
+const cache = `90 % GET and 10 % SET ${data} with a TTL of ${ttlMs} ms, ${spread}`;
+const peer = "Redis with appendfsync always, one node";
+const usualMix = overAllMembers("10 % SET", { writeEvery: 10 });
 
 /** Mixes of GET and SET on three members, compared with one Redis that also syncs every write. */
 export const durableMixRows: readonly Row[] = [
-  mixRow("durable-mix", `GET with 10 % and 50 % SET ${data}, ${spread}`, {
-    syncMs: 0,
-    modes: ["default"],
-    workloads: [
-      overAllMembers("10 % SET", { writeEvery: 10 }),
-      overAllMembers("50 % SET", { writeEvery: 2 }),
-    ],
-  }),
+  mixRow(
+    "durable-mix",
+    `GET with 10 % and 50 % SET ${data}, ${spread}; the floor compares the first with bare Node.js`,
+    {
+      syncMs: 0,
+      modes: ["default"],
+      workloads: [usualMix, overAllMembers("50 % SET", { writeEvery: 2 })],
+      floor: usualMix,
+    },
+  ),
+  rowOf(
+    "cold-start",
+    `the first ${durations.full.coldSeconds} s of a new cluster with 90 % GET and 10 % SET ${data}, ${spread}`,
+    measureCold,
+  ),
   mixRow("durable-mix-5ms", `90 % GET and 10 % SET ${data}, ${spread}; ${slow}`, {
     syncMs: slowSyncMs,
     modes: ["default", "leased"],
-    workloads: [overAllMembers("10 % SET", { writeEvery: 10 })],
+    workloads: [usualMix],
   }),
-  mixRow(
-    "durable-cache-5ms",
-    `2,000 op/s, 90 % GET and 10 % SET ${data} with a TTL of ${cacheLoad.ttlMs} ms, ${spread}; ${slow}`,
-    {
-      syncMs: slowSyncMs,
-      modes: ["default", "leased"],
-      workloads: [overAllMembers("cache", { writeEvery: 10, ...cacheLoad })],
-    },
-  ),
+  mixRow("durable-cache", `2,000 and 8,000 op/s, ${cache}`, {
+    syncMs: 0,
+    modes: ["default", "leased"],
+    workloads: [2_000, 8_000].map((requestsPerSecond) =>
+      overAllMembers(`${requestsPerSecond} op/s`, { writeEvery: 10, ttlMs, requestsPerSecond }),
+    ),
+  }),
+  mixRow("durable-cache-5ms", `2,000 op/s, ${cache}; ${slow}`, {
+    syncMs: slowSyncMs,
+    modes: ["default", "leased"],
+    workloads: [overAllMembers("cache", { writeEvery: 10, ttlMs, requestsPerSecond: 2_000 })],
+  }),
   mixRow(
     "read-connection-5ms",
     `90 % GET and 10 % SET ${data} by ${connections} callers of one client, connected to the leader of three durable members; ${slow}`,
@@ -93,7 +104,7 @@ export const durableMixRows: readonly Row[] = [
 
 function overAllMembers(
   label: string,
-  mix: Pick<ClosedLoad, "writeEvery" | "requestsPerSecond" | "ttlMs">,
+  mix: Pick<ClosedLoad, "writeEvery" | "requestsPerSecond" | "ttlMs" | "seconds">,
 ): Workload {
   const load = { protocol: "redis", command: "get", connections, keys, ...mix } as const;
   return {
@@ -111,61 +122,89 @@ function atLeader(label: string, client: ClientKind): Workload {
     label: `${label}, leader`,
     hasFixedRate: false,
     command: (requests) => clientLoadCommand("PORT", { ...load, requests }),
-    run: async (cluster, requests) =>
-      clientLoad([(await cluster.leader()).port], { ...load, requests }, sharedCores),
+    run: async (cluster, requests) => {
+      const { port, pids } = await leaderOf(cluster);
+      return measured(pids, requests, () => clientLoad([port], { ...load, requests }, sharedCores));
+    },
   };
 }
 
 function mixRow(name: string, work: string, plan: Plan): Row {
-  return {
-    name,
-    work,
-    peer: "Redis with appendfsync always, one node",
-    writesData: true,
-    isCluster: true,
-    supportsBaseline: true,
-    run: (bench) => measure(bench, plan),
-  };
+  return rowOf(name, work, (bench) => measure(bench, plan));
 }
 
-async function measure(bench: Bench, { syncMs, modes, workloads }: Plan): Promise<Findings> {
-  const { baseline } = bench;
+function rowOf(name: string, work: string, run: Row["run"]): Row {
+  return { name, work, peer, writesData: true, isCluster: true, supportsBaseline: true, run };
+}
+
+async function measure(bench: Bench, { syncMs, modes, workloads, floor }: Plan): Promise<Findings> {
   const disk = syncMs > 0 ? new SlowDisk(syncMs, bench.dataFolder()) : undefined;
-  const start = (kind: ClusterKind, size?: number): Promise<Cluster> =>
-    startCluster(bench, disk?.under(kind) ?? kind, size);
-  const { runMs, firstWarmUpMs, warmUpMs } = durations[bench.isQuick ? "quick" : "full"];
+  const { runMs } = durations[bench.isQuick ? "quick" : "full"];
+  const compare = async (
+    label: string,
+    workload: Workload,
+    ours: Cluster,
+    other: Cluster,
+  ): Promise<Figure[]> => {
+    const on = (cluster: Cluster) =>
+      runsOfDuration(runMs, requestsMin, (requests) => workload.run(cluster, requests));
+    const patienceMs = workload.hasFixedRate || syncMs > 0 ? slowPatienceMs : usualPatienceMs;
+    recordCommand(bench, workload);
+    return figuresOf(
+      { label, runs: await bench.inWarmPairs(label, on(ours), on(other), patienceMs) },
+      workload,
+    );
+  };
   const figures: Figure[] = [];
-  for (const mode of modes) {
+  for (const mode of modes.filter(bench.wants)) {
     const voters = withOptions(kvorumVoters, readModes[mode]);
-    await using ours = await start(voters);
-    await using peer = await (baseline === undefined
-      ? start(durableRedis, 1)
-      : start(withProgram(voters, baseline)));
-    for (const cluster of [ours, peer]) {
-      await fill(await cluster.leader(), { from: 0, to: keys });
-      await disk?.verify(cluster);
-    }
+    await using ours = await startFilled(bench, { kind: voters }, disk);
+    await using other = await startFilled(bench, peerOf(bench, voters), disk);
     for (const workload of workloads) {
-      const label = `${mode} ${workload.label}`;
-      bench.started(shown(pinned(sharedCores, workload.command(0))).replace("--requests 0", "--requests N"));
-      bench.note(`${label}, warming up`);
-      const ms =
-        (workload === workloads[0] ? firstWarmUpMs : warmUpMs) *
-        (workload.hasFixedRate ? fixedRateWarmUpFactor : 1);
-      const runs = await bench.inPairs(
-        label,
-        await warmUp({ ms, runMs, requestsMin }, (requests) => workload.run(ours, requests)),
-        await warmUp({ ms: baseline === undefined ? 0 : ms, runMs, requestsMin }, (requests) =>
-          workload.run(peer, requests),
-        ),
-      );
-      figures.push(...figuresOf(label, runs, workload));
+      figures.push(...(await compare(`${mode} ${workload.label}`, workload, ours, other)));
+      if (workload !== floor || bench.baseline !== undefined || !bench.wants("floor")) continue;
+      await using bare = await startFilled(bench, { kind: bareMembers("map") }, disk);
+      figures.push(...(await compare("floor", workload, ours, bare)));
     }
   }
   return { figures, charts: [] };
 }
 
-function figuresOf(label: string, runs: Pairs<Run>, { hasFixedRate }: Workload): Figure[] {
+/** Starts a new cluster for each run. */
+async function measureCold(bench: Bench): Promise<Findings> {
+  const seconds = durations[bench.isQuick ? "quick" : "full"].coldSeconds;
+  const workload = overAllMembers("10 % SET", { writeEvery: 10, seconds });
+  const onNew = (side: Side) => async () => {
+    await using cluster = await startFilled(bench, side);
+    return await workload.run(cluster, Number.MAX_SAFE_INTEGER);
+  };
+  recordCommand(bench, workload);
+  const label = "first seconds";
+  const runs = await bench.inPairs(label, onNew({ kind: kvorumVoters }), onNew(peerOf(bench, kvorumVoters)));
+  return { figures: figuresOf({ label, runs }, workload), charts: [] };
+}
+
+interface Side {
+  readonly kind: ClusterKind;
+  readonly size?: number;
+}
+
+function peerOf({ baseline }: Bench, voters: ClusterKind): Side {
+  return baseline === undefined ? { kind: durableRedis, size: 1 } : { kind: withProgram(voters, baseline) };
+}
+
+async function startFilled(bench: Bench, { kind, size }: Side, disk?: SlowDisk): Promise<Cluster> {
+  const cluster = await startCluster(bench, disk?.under(kind) ?? kind, size);
+  await fill(await cluster.leader(), { from: 0, to: keys });
+  await disk?.verify(cluster);
+  return cluster;
+}
+
+function recordCommand(bench: Bench, workload: Workload): void {
+  bench.started(shown(pinned(sharedCores, workload.command(0))).replace("--requests 0", "--requests N"));
+}
+
+function figuresOf({ label, runs }: Case, { hasFixedRate }: Workload): Figure[] {
   const latency = (command: keyof MixLatencyMs, percentile: "p50" | "p90" | "p99"): Figure => ({
     name: `${label} ${command.toUpperCase()} ${percentile}`,
     unit: "ms",
@@ -179,6 +218,8 @@ function figuresOf(label: string, runs: Pairs<Run>, { hasFixedRate }: Workload):
       better: "higher",
       ...pick(runs, (run) => run.opsPerSecond),
     },
+    ...cpuFiguresOf({ label, runs }),
+    { name: `${label} p99`, unit: "ms", better: "lower", ...pick(runs, (run) => run.latencyMs.p99) },
     latency("get", "p50"),
     latency("get", "p90"),
     latency("get", "p99"),

@@ -37,8 +37,7 @@ async function measure(bench: Bench): Promise<Findings> {
     const load = bench.isQuick ? { ...full, requests: full.requests / quickDivisor } : full;
     const label = `c${load.connections} P${load.pipeline}`;
     bench.started(shown(pinned(loadCore, redisBenchmarkCommand("PORT", load))));
-    for (const server of [ours, peer]) await redisBenchmark(server, load);
-    const runs = await bench.inPairs(
+    const runs = await bench.inWarmPairs(
       label,
       () => redisBenchmark(ours, load),
       () => redisBenchmark(peer, load),

@@ -70,8 +70,7 @@ async function measure(bench: Bench): Promise<Findings> {
       };
       const label = `${command.toUpperCase()}, pipelines of ${pipeline}`;
       bench.started(shown(pinned(loadCore, redisBenchmarkCommand("PORT", load))));
-      for (const server of [ours, peerWithTls]) await redisBenchmark(server, load);
-      const runs = await bench.inPairs(
+      const runs = await bench.inWarmPairs(
         label,
         () => redisBenchmark(ours, load),
         () => redisBenchmark(peerWithTls, load),

@@ -22,11 +22,6 @@ const calls: readonly { readonly command: EtcdCommand; readonly label: string; r
     { command: "get", label: "range", requests: 16_000 },
     { command: "txn", label: "transaction", requests: 12_000 },
   ];
-/**
- * Warm-up requests per operation. Until Node.js has compiled its code path, a request takes more than twice
- * as long.
- */
-const warmUpRequests = 60_000;
 const clientRequests = 6_000;
 /** A quick run divides the number of requests by this factor. */
 const quickDivisor = 4;
@@ -55,8 +50,7 @@ async function measure(bench: Bench): Promise<Findings> {
     const load = { protocol: "etcd", command, connections, keys, requests: sized(requests) } as const;
     bench.started(shown(pinned(sharedCores, closedLoadCommand("PORT,PORT,PORT", load))));
     const runPeer = etcd && (() => closedLoad(etcd, load));
-    await closedLoad(target, { ...load, requests: sized(warmUpRequests) });
-    const runs = await bench.inPairs(label, () => closedLoad(target, load), runPeer);
+    const runs = await bench.inWarmPairs(label, () => closedLoad(target, load), runPeer);
     cases.push({ label, runs });
   }
 
@@ -72,6 +66,7 @@ async function measure(bench: Bench): Promise<Findings> {
       return () => clientLoad(portsOf(cluster), full, sharedCores);
     };
     const label = `KvClient ${command.toUpperCase()}`;
+    if (!bench.wants(label)) continue;
     figures.push(
       ...figuresOf(label, await bench.inPairs(label, by("kvorum", ours), peer && by("etcd3", peer))),
     );

@@ -17,7 +17,7 @@ const levels: readonly WatchLoad[] = [
   { watchers: 5_000, changes: 20, client: "kvorum" },
 ];
 const quickDivisor = 10;
-/** Puts that warm up the servers before the first run, as in etcd-api.ts. */
+/** Puts that warm up the write path first, which the few changes of a run would take minutes to do. */
 const warmUp = { protocol: "etcd", command: "put", connections: 51, keys: 10_000, requests: 60_000 } as const;
 
 export const etcdWatch: Row = {
@@ -47,10 +47,8 @@ async function measure(bench: Bench): Promise<Findings> {
     const runPeer = hasBaseline
       ? runner(peer!, port, load)
       : peer && runner(peer, "port", isByClient ? { ...load, client: "etcd3" } : load);
-    await runOurs();
-    if (hasBaseline) await runPeer!();
     const label = `${isByClient ? "KvClient " : ""}to ${load.watchers}`;
-    const runs = await bench.inPairs(label, runOurs, runPeer);
+    const runs = await bench.inWarmPairs(label, runOurs, runPeer);
     cases.push({ label, runs });
   }
   return findingsOf(cases, [

@@ -32,7 +32,6 @@ async function measure(bench: Bench): Promise<Findings> {
   bench.started(shown(pinned(loadCore, redisBenchmarkCommand("PORT", load))));
   await using plain = await bench.startKvorum();
   const plainBytes = await bytesPerKey(plain);
-  await redisBenchmark(plain, load);
   const cases: Case[] = [];
   const memory: Figure[] = [];
   for (const db of [1, 0]) {
@@ -41,8 +40,8 @@ async function measure(bench: Bench): Promise<Findings> {
     const label = db === 0 ? "same database" : "another database";
     const bytes = { ours: [await bytesPerKey(server)], peer: [plainBytes] };
     memory.push({ name: `${label} memory`, unit: "B/key", better: "lower", ...bytes });
-    await redisBenchmark(server, db === 0 ? { ...load, requests: load.requests * fillRuns } : load);
-    const runs = await bench.inPairs(
+    if (db === 0) await redisBenchmark(server, { ...load, requests: load.requests * fillRuns });
+    const runs = await bench.inWarmPairs(
       label,
       () => redisBenchmark(server, load),
       () => redisBenchmark(plain, load),

@@ -8,7 +8,7 @@ import type { Bench, Row } from "../row.ts";
 import { missingRemarks, startBaseline, startEtcd, startVoters } from "./cluster-peers.ts";
 
 /** The time in which Node.js compiles the periodic tasks, and releases the memory that it needed to start. */
-const settleMs = 30_000;
+const settleMs = { full: 300_000, quick: 7_500 } as const;
 const sampleMs = 5_000;
 const samplesMax = 3;
 const quickDivisor = 4;
@@ -21,7 +21,7 @@ interface Usage {
 
 export const idle: Row = {
   name: "idle",
-  work: "Three nodes without clients: the CPU use, as a share of one core, and the resident memory of an average node",
+  work: "Three nodes after five minutes without clients: the CPU use, as a share of one core, and the resident memory of an average node",
   peer: "etcd, three nodes",
   writesData: true,
   isCluster: true,
@@ -34,7 +34,7 @@ async function measure(bench: Bench): Promise<Findings> {
   await using ours = await startVoters(bench);
   await using peer = (await startBaseline(bench)) ?? (await startEtcd(bench));
   const divisor = bench.isQuick ? quickDivisor : 1;
-  await setTimeout(settleMs / divisor);
+  await setTimeout(settleMs[bench.isQuick ? "quick" : "full"]);
   const on = (cluster: Cluster) => () => usageOf(cluster, sampleMs / divisor);
   const runs = await bench.inPairs("idle", on(ours), peer && on(peer), Math.min(bench.pairs, samplesMax));
   const cpu = pick(runs, (usage) => usage.cpuPercent);

@@ -1,4 +1,6 @@
 import { jobsOf, type QueueLoad, queueLoad } from "../load/queue-load.ts";
+import { slowPatienceMs } from "../load/warm-up.ts";
+import { pick } from "../pairs.ts";
 import type { Cluster } from "../peers/cluster.ts";
 import { durableRedis } from "../peers/redis-replicas.ts";
 import { pinned, shown } from "../programs.ts";
@@ -27,13 +29,11 @@ async function measure(bench: Bench): Promise<Findings> {
   await using peer = (await startBaseline(bench)) ?? (await startCluster(bench, durableRedis, 1));
   const load = jobsOf("bullmq", bench.isQuick ? jobCount / quickDivisor : jobCount);
   bench.started(shown(pinned(load.cores, load.command("PORT"))));
-  bench.note("warming up");
-  await queueLoad(await leaderOf(ours), load);
-  await queueLoad(await leaderOf(peer), load);
-  const runs = await bench.inPairs(
+  const runs = await bench.inWarmPairs(
     "jobs",
     async () => queueLoad(await leaderOf(ours), load),
     async () => queueLoad(await leaderOf(peer), load),
+    slowPatienceMs,
   );
   // A follower confirms its blocked worker before each wakeup.
   const onFollower = (cluster: Cluster) => async () => {
@@ -41,34 +41,29 @@ async function measure(bench: Bench): Promise<Findings> {
     const follower = cluster.specs.find(({ port }) => port !== leader.port);
     return queueLoad(leader, jobsOf("bullmq", load.elements, follower?.port));
   };
-  const atFollower = await bench.inPairs("worker at a follower", onFollower(ours), onFollower(peer));
+  const atFollower = await bench.inWarmPairs("worker at a follower", onFollower(ours), onFollower(peer));
   const cases: Case[] = [
     { label: "jobs", runs },
     { label: "worker at a follower", runs: atFollower },
   ];
   const findings = findingsOf(cases, [sharedCoresRemark(cases, bench.peerName)]);
-  const memberCpu: Figure = {
-    name: "jobs CPU of one node",
-    unit: "µs/op",
-    better: "lower",
-    ours: runs.ours.map((run) => run.cpuMicrosPerOp / ours.specs.length),
-    peer: runs.peer.map((run) => run.cpuMicrosPerOp / peer.specs.length),
-  };
   const ofConsume = await compareLibraries(bench, ours, load.elements);
-  return { ...findings, figures: [...findings.figures, memberCpu, ...ofConsume] };
+  return { ...findings, figures: [...findings.figures, ...ofConsume] };
 }
 
 /** Alternates between `consume` and BullMQ on the same cluster. Here the peer is BullMQ, not Redis. */
 async function compareLibraries(bench: Bench, cluster: Cluster, count: number): Promise<Figure[]> {
   const [consume, bullMq] = [jobsOf("consume", count), jobsOf("bullmq", count)];
-  const run = async (load: QueueLoad): Promise<number> =>
-    (await queueLoad(await leaderOf(cluster), load)).opsPerSecond;
+  const run = (load: QueueLoad) => async () => queueLoad(await leaderOf(cluster), load);
   bench.started(shown(pinned(consume.cores, consume.command("PORT"))));
-  await run(consume);
-  const { ours, peer } = await bench.inPairs(
-    "consume against BullMQ",
-    () => run(consume),
-    () => run(bullMq),
-  );
-  return [{ name: "consume, BullMQ throughput", unit: "op/s", better: "higher", ours, peer }];
+  const label = "consume, BullMQ";
+  const runs = await bench.inWarmPairs(label, run(consume), run(bullMq));
+  return [
+    {
+      name: `${label} throughput`,
+      unit: "op/s",
+      better: "higher",
+      ...pick(runs, (each) => each.opsPerSecond),
+    },
+  ];
 }

@@ -83,10 +83,7 @@ async function compare(bench: Bench, label: string, ...sides: [ours: Side, peer:
     bench.started(shown(pinned(loadCore, redisBenchmarkCommand("PORT", load))));
     return () => redisBenchmark(server, load);
   });
-  bench.note(`${label}, warming up`);
-  await ours!();
-  await peer!();
-  return { label, runs: await bench.inPairs(label, ours!, peer!) };
+  return { label, runs: await bench.inWarmPairs(label, ours!, peer!) };
 }
 
 /** Sends a command for each number below `count`, which has 12 digits as in redis-benchmark. */

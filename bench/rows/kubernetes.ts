@@ -4,6 +4,7 @@ import { reserveSubnet } from "../../test/support/subnet.ts";
 import { etcdCalls } from "../load/etcd-requests.ts";
 import { type Measured, measured } from "../load/redis-benchmark.ts";
 import { Stopwatch } from "../load/stopwatch.ts";
+import { slowPatienceMs } from "../load/warm-up.ts";
 import type { Cluster } from "../peers/cluster.ts";
 import { isInstalled } from "../programs.ts";
 import type { Findings } from "../results.ts";
@@ -14,8 +15,6 @@ import { type Case, findingsOf } from "./measured.ts";
 const objects = 2_000;
 const callers = 16;
 const valueBytes = 1_000;
-/** Runs before the measurement, in which Node.js compiles the code path. */
-const warmUpRuns = 3;
 const quickDivisor = 4;
 
 export const kubernetes: Row = {
@@ -46,9 +45,7 @@ async function measure(bench: Bench): Promise<Findings> {
   const puts = onOurs === undefined ? Array.from({ length: callers }, (_, i) => putsTo(ours, i)) : [];
   const runOurs = () => create(server, ours.pids, count, puts);
   const runPeer = peer && onPeer && (() => create(onPeer, peer.pids, count));
-  bench.note("warming up");
-  for (let i = 0; i < warmUpRuns; i++) for (const run of [runOurs, runPeer]) await run?.();
-  const runs = await bench.inPairs("create", runOurs, runPeer);
+  const runs = await bench.inWarmPairs("create", runOurs, runPeer, slowPatienceMs);
   const cases: Case[] = [{ label: "create", runs }];
   return findingsOf(cases, missingRemarks(peer));
 }

@@ -24,12 +24,7 @@ function figuresOf(cases: readonly Case[]): Figure[] {
         better: "higher",
         ...of((run) => run.opsPerSecond),
       },
-      {
-        name: `${label} CPU`,
-        unit: "µs/op",
-        better: "lower",
-        ...of((run) => run.cpuMicrosPerOp),
-      },
+      ...cpuFiguresOf({ label, runs }),
       {
         name: `${label} p50`,
         unit: "ms",
@@ -44,6 +39,16 @@ function figuresOf(cases: readonly Case[]): Figure[] {
       },
     ] satisfies Figure[];
   });
+}
+
+/** Returns the CPU time of all servers and, for a cluster, of the busiest member, which would limit it on separate machines. */
+export function cpuFiguresOf({ label, runs }: Case): Figure[] {
+  const figure = (name: string, of: (run: Measured) => number): Figure => {
+    return { name: `${label} ${name}`, unit: "µs/op", better: "lower", ...pick(runs, of) };
+  };
+  const total = figure("CPU", (run) => run.cpuMicrosPerOp);
+  if (!runs.ours.some((run) => run.memberMicrosPerOp.length > 1)) return [total];
+  return [total, figure("CPU of the busiest member", (run) => Math.max(...run.memberMicrosPerOp))];
 }
 
 function chartsOf(cases: readonly Case[]): Chart[] {

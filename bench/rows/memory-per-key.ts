@@ -49,10 +49,11 @@ async function measure(bench: Bench): Promise<Findings> {
   const groups: BarGroup[] = [];
   const lines: Line[] = [];
   for (const kind of kinds) {
+    if (!kind.sizes.some((size) => bench.wants(labelOf(size, kind)))) continue;
     const grown = await growBoth(bench, kind);
     for (const size of grown.ours[0]!.bytesPerKey.keys()) {
       const values = pick(grown, (growth) => growth.bytesPerKey.get(size)!);
-      const label = `${format.count(size)} keys${kind.label}`;
+      const label = labelOf(size, kind);
       figures.push({ name: label, unit: "B/key", better: "lower", ...values });
       groups.push({ label, ...values });
     }
@@ -62,7 +63,7 @@ async function measure(bench: Bench): Promise<Findings> {
     "overwriting",
     () => overwrite(bench.startKvorum),
     () => overwrite(bench.startPeer),
-    pairs,
+    bench.wants(`${format.count(overwrittenKeys)} keys, overwritten`) ? pairs : 0,
   );
   for (const [i, how] of ["in turn", "and at random"].entries()) {
     const label = `${format.count(overwrittenKeys)} keys, overwritten ${how}`;
@@ -86,6 +87,10 @@ async function measure(bench: Bench): Promise<Findings> {
     ],
     remarks: [`The key and its value account for ${keyBytes + valueBytes} B.`],
   };
+}
+
+function labelOf(size: number, kind: Kind): string {
+  return `${format.count(size)} keys${kind.label}`;
 }
 
 async function growBoth(bench: Bench, kind: Kind): Promise<Pairs<Growth>> {

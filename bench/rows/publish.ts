@@ -28,7 +28,7 @@ async function measure(bench: Bench): Promise<Findings> {
     const load = { subscribers, batches: Math.ceil(batches / (bench.isQuick ? quickDivisor : 1)) };
     bench.started(shown(pinned(loadCore, publishLoadCommand("PORT", load))));
     const label = `to ${subscribers}`;
-    const runs = await bench.inPairs(
+    const runs = await bench.inWarmPairs(
       label,
       () => publishLoad(ours, load),
       () => publishLoad(peer, load),

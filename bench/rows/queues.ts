@@ -29,10 +29,7 @@ async function measure(bench: Bench): Promise<Findings> {
   ] as const) {
     const load = elementsOf(kind, workers, bench.isQuick ? batches / quickDivisor : batches);
     bench.started(shown(pinned(load.cores, load.command("PORT"))));
-    bench.note(`${label}, warming up`);
-    await queueLoad(ours, load);
-    await queueLoad(peer, load);
-    const runs = await bench.inPairs(
+    const runs = await bench.inWarmPairs(
       label,
       () => queueLoad(ours, load),
       () => queueLoad(peer, load),

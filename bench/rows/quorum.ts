@@ -65,9 +65,6 @@ async function caseOf(
   bench.started(shown(pinned(sharedCores, redisBenchmarkCommand("PORT", load))));
   if (peer !== undefined) bench.started(shown(pinned(sharedCores, closedLoadCommand("PORT", etcd))));
   const label = `c${connections}`;
-  bench.note(`${label}, warming up`);
-  await runOurs();
-  await runPeer?.();
-  const runs = await bench.inPairs(label, runOurs, runPeer);
+  const runs = await bench.inWarmPairs(label, runOurs, runPeer);
   return { label, runs };
 }

@@ -39,10 +39,7 @@ async function measure(bench: Bench): Promise<Findings> {
     const load = bench.isQuick ? { ...full, requests: full.requests / quickDivisor } : full;
     const label = `P${load.pipeline}`;
     bench.started(shown(pinned(loadCore, redisBenchmarkCommand("PORT", load))));
-    bench.note(`${label}, warming up`);
-    await redisBenchmark(ours, load);
-    await redisBenchmark(peer, load);
-    const runs = await bench.inPairs(
+    const runs = await bench.inWarmPairs(
       label,
       () => redisBenchmark(ours, load),
       () => redisBenchmark(peer, load),

@@ -60,9 +60,7 @@ async function caseOf(
     bench.started(shown(pinned(sharedCores, closedLoadCommand("PORT,PORT,PORT", each))));
   }
   const label = `c${connections}`;
-  await runOurs();
-  await runPeer?.();
-  const runs = await bench.inPairs(label, runOurs, runPeer);
+  const runs = await bench.inWarmPairs(label, runOurs, runPeer);
   return { label, runs };
 }
 

@@ -3,7 +3,7 @@ import { closedLoad, closedLoadCommand } from "../load/closed-load.ts";
 import { fill } from "../load/fill.ts";
 import { type Measured, redisBenchmark, redisBenchmarkCommand } from "../load/redis-benchmark.ts";
 import { valueBytes } from "../load/set-batch.ts";
-import { warmUp } from "../load/warm-up.ts";
+import { runsOfDuration } from "../load/warm-up.ts";
 import { preciseCpuMicros } from "../measure/cpu.ts";
 import { pick } from "../pairs.ts";
 import type { Cluster } from "../peers/cluster.ts";
@@ -18,11 +18,8 @@ import { type Case, findingsOf, sharedCoresRemark } from "./measured.ts";
 
 const keys = 10_000;
 const readModes = { default: [], leased: ["--read-mode", "lease"] } as const;
-/** The approximate durations of a run, and of kvorum's warm-up before the first workload and each later one. */
-const durations = {
-  full: { runMs: 800, firstWarmUpMs: 6_000, warmUpMs: 2_000 },
-  quick: { runMs: 100, firstWarmUpMs: 0, warmUpMs: 0 },
-} as const;
+/** The approximate duration of a run. */
+const runMs = { full: 800, quick: 100 } as const;
 /** Enough for a run to take several milliseconds, which is the unit in which redis-benchmark measures it. */
 const requestsMin = { single: 200, concurrent: 2_000 } as const;
 
@@ -73,11 +70,12 @@ function readRow(name: string, commands: string, workloads: readonly Workload[],
 async function measure(bench: Bench, workloads: readonly Workload[], roundTripMs: number): Promise<Findings> {
   await using network = roundTripMs > 0 ? await DelayedNetwork.start(roundTripMs) : undefined;
   const voters = network?.voters ?? kvorumVoters;
-  const { runMs, firstWarmUpMs, warmUpMs } = durations[bench.isQuick ? "quick" : "full"];
+  const ms = runMs[bench.isQuick ? "quick" : "full"];
   const hasBaseline = bench.baseline !== undefined;
   const cases: Case[] = [];
   const details: Figure[] = [];
   for (const [mode, options] of Object.entries(readModes)) {
+    if (!bench.wants(mode)) continue;
     await using ours = await startCluster(bench, withOptions(voters, options));
     await using peer = (await startBaseline(bench, voters)) ?? (await startCluster(bench, inMemoryRedis, 1));
     for (const cluster of [ours, peer]) await fill(await cluster.leader(), { from: 0, to: keys });
@@ -86,17 +84,12 @@ async function measure(bench: Bench, workloads: readonly Workload[], roundTripMs
       // Without reads, no member holds a lease, so the modes do not differ.
       if (command === "SET" && mode === "leased") continue;
       const label = `${mode} ${command}, ${at}, c${connections}`;
-      bench.note(`${label}, warming up`);
-      const ms = workload === workloads[0] || command === "SET" ? firstWarmUpMs : warmUpMs;
-      const plan = { runMs, requestsMin: connections === 1 ? requestsMin.single : requestsMin.concurrent };
-      const runOurs = await warmUp({ ...plan, ms }, (requests) => runOnce(bench, ours, workload, requests));
-      const runs = await bench.inPairs(
-        label,
-        runOurs,
-        await warmUp({ ...plan, ms: hasBaseline ? ms : 0 }, (requests) =>
-          runOnce(bench, peer, workload, requests),
-        ),
-      );
+      const on = (cluster: Cluster) =>
+        runsOfDuration(ms, connections === 1 ? requestsMin.single : requestsMin.concurrent, (requests) =>
+          runOnce(bench, cluster, workload, requests),
+        );
+      const runOurs = on(ours);
+      const runs = await bench.inWarmPairs(label, runOurs, on(peer));
       cases.push({ label, runs });
       if (command === "mix") {
         details.push({
@@ -110,7 +103,7 @@ async function measure(bench: Bench, workloads: readonly Workload[], roundTripMs
         details.push({ name: `${label} CPU of the leader`, unit: "µs/op", better: "lower", ...micros });
       }
       if (network !== undefined && cases.length === 1)
-        details.push(...(await networkMetrics(bench, network, runOurs)));
+        details.push(...(await networkMetrics(network, runOurs, ms)));
     }
   }
   const findings = findingsOf(cases, [sharedCoresRemark(cases, bench.peerName)]);
@@ -154,17 +147,16 @@ async function runOnce(
 
 /** Measures the round trip without load and during `load`, and the CPU use of the proxy during `load`. */
 async function networkMetrics(
-  bench: Bench,
   network: DelayedNetwork,
   load: () => Promise<Run>,
+  loadMs: number,
 ): Promise<Figure[]> {
   const metric = (name: string, unit: Figure["unit"], value: number): Figure => {
     return { name, unit, better: "lower", ours: [value], peer: [] };
   };
   const idleMs = await network.roundTripMs();
   // The probe starts after the load generator has connected.
-  const { runMs } = durations[bench.isQuick ? "quick" : "full"];
-  const [loadedMs] = await Promise.all([sleep(runMs / 4).then(() => network.roundTripMs()), load()]);
+  const [loadedMs] = await Promise.all([sleep(loadMs / 4).then(() => network.roundTripMs()), load()]);
   const [startMs, startMicros] = [performance.now(), preciseCpuMicros([network.pid])];
   await load();
   const cores = (preciseCpuMicros([network.pid]) - startMicros) / 1_000 / (performance.now() - startMs);

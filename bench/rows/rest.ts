@@ -55,9 +55,6 @@ async function measure(bench: Bench): Promise<Findings> {
     { port: barePort, pids: [bare.pid] },
   ];
   const [ours, peer] = targets.map((target) => () => queueLoad(target, load));
-  bench.note("warming up");
-  await ours!();
-  await peer!();
-  const cases = [{ label: "GET", runs: await bench.inPairs("GET", ours!, peer!) }];
+  const cases = [{ label: "GET", runs: await bench.inWarmPairs("GET", ours!, peer!) }];
   return findingsOf(cases, [busyRemark(cases, "node:http")]);
 }

@@ -14,20 +14,18 @@ interface Level {
   /** Requests per run on a new cluster and on a warm one. */
   readonly cold: number;
   readonly warm: number;
-  /** Throughput rises for about 250,000 writes, while V8 optimizes the code that runs once per log entry. */
-  readonly warmUp: number;
 }
 
 const levels: readonly Level[] = [
-  { connections: 50, cold: 16_000, warm: 32_000, warmUp: 300_000 },
-  { connections: 1, cold: 800, warm: 2_000, warmUp: 6_000 },
+  { connections: 50, cold: 16_000, warm: 32_000 },
+  { connections: 1, cold: 800, warm: 2_000 },
 ];
 const keys = 100_000;
 const quickDivisor = 20;
 
 export const sameGuarantee: Row = {
   name: "same-guarantee",
-  work: `SET of ${valueBytes} B over 100 k random keys, each write synced on two of three nodes before the client continues; 50 connections and 1 (c) to the leader, just after startup (cold) and after 300 k writes (warm)`,
+  work: `SET of ${valueBytes} B over 100 k random keys, each write synced on two of three nodes before the client continues; 50 connections and 1 (c) to the leader, just after startup (cold) and after a warm-up (warm)`,
   peer: "Redis with two replicas and appendfsync always; WAITAOF 1 1 follows each write",
   writesData: true,
   isCluster: true,
@@ -57,11 +55,8 @@ async function measure(bench: Bench): Promise<Findings> {
   await using baseline = await startBaseline(bench);
   for (const level of levels) {
     const label = `warm c${level.connections}`;
-    bench.note(`${label}, warming up`);
-    for (const cluster of [ours, baseline])
-      if (cluster !== undefined) await write(bench, cluster, level, level.warmUp);
     const on = (cluster: Cluster) => () => write(bench, cluster, level, level.warm);
-    cases.push({ label, runs: await bench.inPairs(label, on(ours), onRedis(level) ?? on(baseline!)) });
+    cases.push({ label, runs: await bench.inWarmPairs(label, on(ours), onRedis(level) ?? on(baseline!)) });
   }
   return findingsOf(cases, [sharedCoresRemark(cases, bench.peerName)]);
 }

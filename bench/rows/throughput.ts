@@ -1,7 +1,6 @@
 import { fill, fillCommand } from "../load/fill.ts";
 import { type Load, redisBenchmark, redisBenchmarkCommand } from "../load/redis-benchmark.ts";
 import { valueBytes } from "../load/set-batch.ts";
-import type { Server } from "../peers/server.ts";
 import { loadCore, pinned, shown } from "../programs.ts";
 import type { Findings } from "../results.ts";
 import type { Bench, Row } from "../row.ts";
@@ -13,8 +12,6 @@ export interface ThroughputRow {
   /** Requests per run. A run takes about a second. */
   readonly requests: number;
 }
-
-type Command = Load["command"];
 
 const keys = 100_000;
 const connections = 50;
@@ -38,16 +35,14 @@ async function measure(bench: Bench, row: ThroughputRow): Promise<Findings> {
   await using ours = await bench.startKvorum();
   await using peer = await bench.startPeer();
   const requests = bench.isQuick ? row.requests / quickDivisor : row.requests;
-  const loadOf = (command: Command): Load => {
-    return { command, connections, pipeline: row.pipeline, keys, valueBytes, requests };
-  };
-  await warmUp(bench, [ours, peer], loadOf);
+  bench.started(shown(pinned(loadCore, fillCommand("PORT", { from: 0, to: keys }))));
+  for (const server of [ours, peer]) await fill(server, { from: 0, to: keys });
   const cases: Case[] = [];
   for (const command of ["set", "get"] as const) {
-    const load = loadOf(command);
+    const load: Load = { command, connections, pipeline: row.pipeline, keys, valueBytes, requests };
     const label = command.toUpperCase();
     bench.started(shown(pinned(loadCore, redisBenchmarkCommand("PORT", load))));
-    const runs = await bench.inPairs(
+    const runs = await bench.inWarmPairs(
       label,
       () => redisBenchmark(ours, load),
       () => redisBenchmark(peer, load),
@@ -55,18 +50,4 @@ async function measure(bench: Bench, row: ThroughputRow): Promise<Findings> {
     cases.push({ label, runs });
   }
   return findingsOf(cases, [busyRemark(cases, bench.peerName)]);
-}
-
-/** Creates all keys before the first GET, and warms up both servers with the loads to be measured. */
-async function warmUp(
-  bench: Bench,
-  servers: readonly Server[],
-  loadOf: (command: Command) => Load,
-): Promise<void> {
-  bench.note("filling and warming up");
-  bench.started(shown(pinned(loadCore, fillCommand("PORT", { from: 0, to: keys }))));
-  for (const server of servers) {
-    await fill(server, { from: 0, to: keys });
-    for (const command of ["set", "get"] as const) await redisBenchmark(server, loadOf(command));
-  }
 }

@@ -3,6 +3,7 @@ import { parseArgs } from "node:util";
 import { type ClientKind, connectClient } from "../clients.ts";
 import { MixLatency } from "../mix-latency.ts";
 import { keyOf, valueBytes } from "../set-batch.ts";
+import { warmUpPart } from "../stopwatch.ts";
 
 /**
  * Runs concurrent callers on one Node.js client in this process. Each waits for its reply before sending the
@@ -27,11 +28,6 @@ const callers = Number(options.callers);
 const keys = Number(options.keys);
 const requests = Number(options.requests);
 const value = "x".repeat(valueBytes);
-/**
- * The fraction of the requests that is sent as warm-up, so that the code is compiled and connections are
- * established.
- */
-const warmUpPart = 0.2;
 /**
  * The number of requests for measuring allocation, small enough that no young-generation collection occurs.
  */
@@ -69,8 +65,9 @@ const ms = (percent: number): number => latency.percentile(percent) / 1_000;
 console.log(
   JSON.stringify({
     opsPerSecond: requests / seconds,
+    operations: requests * (1 + warmUpPart) + Math.min(weighedMax, requests),
     cpuMicrosPerOp: (user + system) / requests,
-    latencyMs: { p50: ms(50), p99: ms(99) },
+    latencyMs: { p50: ms(50), p95: ms(95), p99: ms(99), max: latency.max / 1_000 },
     mixMs: mixLatency.ms,
     allocatedBytesPerOp,
   }),

@@ -24,6 +24,7 @@ const { values: options } = parseArgs({
     connections: { type: "string" },
     keys: { type: "string" },
     requests: { type: "string" },
+    seconds: { type: "string" },
     "write-every": { type: "string", default: "Infinity" },
     rate: { type: "string" },
     "ttl-ms": { type: "string" },
@@ -33,7 +34,7 @@ const { values: options } = parseArgs({
 const ports = options.ports.split(",").map(Number);
 const command = options.command as EtcdCommand;
 const keys = Number(options.keys);
-const requests = Number(options.requests);
+let requests = Number(options.requests);
 const writeEvery = Number(options["write-every"]);
 const isMix = Number.isFinite(writeEvery);
 const ttlMs = options["ttl-ms"] === undefined ? undefined : Number(options["ttl-ms"]);
@@ -50,6 +51,12 @@ for (let i = 0; i < Number(options.connections); i++) starts.push(await connect(
 const startMs = performance.now();
 const arrivals = options.rate === undefined ? undefined : new Arrivals(Number(options.rate));
 for (const start of starts) whenDue(start);
+if (options.seconds !== undefined) setTimeout(sendOneMore, 1_000 * Number(options.seconds));
+
+/** Makes the next request the last one. Its reply ends the load, even if no other is in flight. */
+function sendOneMore(): void {
+  requests = Math.min(requests, sent + 1);
+}
 
 function whenDue(send: Send): void {
   if (arrivals === undefined) send(performance.now());
@@ -99,6 +106,7 @@ function finish(): void {
   const ms = (percent: number): number => latency.percentile(percent) / 1_000;
   const result = {
     opsPerSecond: requests / seconds,
+    operations: requests,
     latencyMs: { p50: ms(50), p95: ms(95), p99: ms(99), max: latency.max / 1_000 },
     mixMs: mixLatency.ms,
   };

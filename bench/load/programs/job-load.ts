@@ -1,7 +1,7 @@
 import { parseArgs } from "node:util";
 import { Queue, Worker } from "bullmq";
 import { KvClient } from "../../../src/client/index.ts";
-import { Stopwatch } from "../stopwatch.ts";
+import { Stopwatch, warmUpPart } from "../stopwatch.ts";
 
 /**
  * A load of jobs: 50 callers add jobs one at a time, while a worker processes 50 concurrently. The library is
@@ -20,11 +20,6 @@ const host = "127.0.0.1";
 const [port, workerPort] = [Number(options.port), Number(options["worker-port"])];
 const jobs = Number(options.jobs);
 const callers = 50;
-/**
- * The fraction of the jobs that runs as warm-up, so that client and server code is compiled before the
- * measurement.
- */
-const warmUpPart = 0.2;
 
 interface Payload {
   readonly sentMs: number;

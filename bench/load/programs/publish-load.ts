@@ -3,7 +3,7 @@ import type net from "node:net";
 import { parseArgs } from "node:util";
 import { encodeRequest } from "../../../src/protocol/request-encoder.ts";
 import { connect } from "../connect.ts";
-import { Stopwatch } from "../stopwatch.ts";
+import { Stopwatch, warmUpPart } from "../stopwatch.ts";
 
 /**
  * One client publishes batches of messages. Each batch begins when all subscribers have received the previous one.
@@ -21,11 +21,6 @@ const batches = Number(options.batches);
 const batch = 16;
 const channel = "news";
 const message = "x".repeat(64);
-/**
- * The fraction of the batches that runs as warm-up, so that client and server code is compiled before the
- * measurement.
- */
-const warmUpPart = 0.2;
 
 const pushBytes = encodeRequest(["message", channel, message]).length;
 let receivedBytes = 0;

@@ -3,7 +3,7 @@ import type net from "node:net";
 import { parseArgs } from "node:util";
 import { encodeRequest } from "../../../src/protocol/request-encoder.ts";
 import { connect } from "../connect.ts";
-import { Stopwatch } from "../stopwatch.ts";
+import { Stopwatch, warmUpPart } from "../stopwatch.ts";
 
 /**
  * One producer adds batches with one element per blocked worker, using LPUSH and BRPOP, or XADD and
@@ -26,11 +26,6 @@ const port = Number(options.port);
 const workers = Number(options.workers);
 const batches = Number(options.batches);
 const message = "x".repeat(64);
-/**
- * The fraction of the batches that runs as warm-up, so that client and server code is compiled before the
- * measurement.
- */
-const warmUpPart = 0.2;
 
 interface Queue {
   readonly before: readonly (readonly string[])[];

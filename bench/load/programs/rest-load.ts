@@ -47,7 +47,7 @@ for (const socket of sockets) {
     if (response.at(-1) !== reply.at(-1)) return;
     assert.ok(response.subarray(-reply.length).equals(reply), "unexpected response");
     stopwatch.record(performance.now() - sentMs);
-    if (++answered === requests) stopwatch.print(requests);
+    if (++answered === requests) console.log(JSON.stringify(stopwatch.result(requests)));
     send();
   });
   send();

@@ -5,6 +5,7 @@ import { connect } from "../connect.ts";
 import { messageOf } from "../etcd-requests.ts";
 import { GrpcChannel, GrpcRequest } from "../grpc-channel.ts";
 import { valueBytes } from "../set-batch.ts";
+import { warmUpPart } from "../stopwatch.ts";
 
 /**
  * Repeatedly changes a key through the etcd API, or through the library named by `--client`. Each change
@@ -26,11 +27,6 @@ const ports = options.ports.split(",").map(Number);
 const watchers = Number(options.watchers);
 const changes = Number(options.changes);
 const watchesOfConnectionMax = 100;
-/**
- * The fraction of the changes that runs as warm-up, so that client and server code is compiled before the
- * measurement.
- */
-const warmUpPart = 0.2;
 const key = Buffer.from("flag");
 const value = Buffer.alloc(valueBytes, "x");
 
@@ -58,6 +54,7 @@ const seconds = (performance.now() - startMs) / 1_000;
 const ms = (percent: number): number => latency.percentile(percent) / 1_000;
 const result = {
   opsPerSecond: (changes * watchers) / seconds,
+  operations: changes * watchers * (1 + warmUpPart),
   latencyMs: { p50: ms(50), p95: ms(95), p99: ms(99), max: latency.max / 1_000 },
 };
 process.stdout.write(JSON.stringify(result), () => process.exit());

@@ -5,13 +5,17 @@ import { setTimeout } from "node:timers/promises";
 import { frame, frameReader } from "./frames.ts";
 import { connect, listen } from "./sockets.ts";
 
-/** Replicates encoded writes, and calls `reply` once two of three members have them on disk. */
+/**
+ * Replicates encoded writes, and calls `reply` once two of three members have them on disk. With `noWrites`, it calls
+ * `reply` once a read is linearizable: after the next entry, or else after a round trip.
+ */
 export type Submit = (writes: Buffer, reply: () => void) => void;
+export const noWrites: Buffer = Buffer.alloc(0);
 /** Executes committed writes. */
 export type Apply = (writes: Buffer) => void;
 
 /** The types of the frames between members. An entry's index is the stream ID. */
-const [forward, append, ack, committed, heartbeat] = [1, 2, 3, 4, 5];
+const [forward, append, ack, committed, heartbeat, confirm] = [1, 2, 3, 4, 5, 6];
 /** The same interval as kvorum's. */
 const heartbeatMs = 50;
 const logBytes = 2 ** 24;
@@ -24,20 +28,34 @@ export async function lead(folder: string, port: number, apply: Apply): Promise<
   let replies: (() => void)[] = [];
   let index = 0;
   let entry: { readonly bytes: Buffer; readonly replies: (() => void)[]; holders: number } | undefined;
+  /** The reads that wait for the open round trip. */
+  let confirming: (() => void)[] = [];
+  const commitIndex = (): number => (entry === undefined ? index : index - 1);
   const propose = soon(() => {
-    if (entry !== undefined || writes.length === 0) return;
+    if (entry !== undefined || replies.length === 0) return;
+    const bytes = Buffer.concat(writes);
+    if (bytes.length === 0) {
+      if (confirming.length > 0) return;
+      [confirming, writes, replies] = [replies, [], []];
+      followers[0]!.write(frame(confirm, 0, 0));
+      return;
+    }
     const proposed = ++index;
-    entry = { bytes: Buffer.concat(writes), replies, holders: 0 };
+    entry = { bytes, replies, holders: 0 };
     [writes, replies] = [[], []];
-    const message = frame(append, 0, proposed, entry.bytes);
+    const message = frame(append, 0, proposed, bytes);
     for (const follower of followers) follower.write(message);
     log(message, () => stored(proposed));
   });
   const stored = (storedIndex: number): void => {
     if (storedIndex !== index || entry === undefined || ++entry.holders < 2) return;
-    apply(entry.bytes);
-    for (const reply of entry.replies) reply();
+    const { bytes, replies: waiting } = entry;
     entry = undefined;
+    apply(bytes);
+    answer(waiting);
+  };
+  const answer = (waiting: readonly (() => void)[]): void => {
+    for (const reply of waiting) reply();
     propose();
   };
   const submit: Submit = (bytes, reply) => {
@@ -49,7 +67,12 @@ export async function lead(folder: string, port: number, apply: Apply): Promise<
     followers.push(follower);
     return frameReader(0, (type, ackedIndex, payload) => {
       if (type === ack) stored(ackedIndex);
-      if (type === forward) submit(Buffer.from(payload), () => follower.write(frame(committed, 0, index)));
+      if (type === confirm) answer(confirming.splice(0));
+      if (type !== forward) return;
+      const reply = (): void => void follower.write(frame(committed, 0, commitIndex()));
+      // A follower's request for a read index confirms the leader, as in kvorum.
+      if (payload.length === 0) reply();
+      else submit(Buffer.from(payload), reply);
     });
   });
   while (followers.length < 2) await setTimeout(10);
@@ -66,21 +89,28 @@ export async function follow(folder: string, leaderPort: number, apply: Apply): 
   let replies: (() => void)[] = [];
   let forwarded: (() => void)[] = [];
   /** The newest entry. The next append or a notice shows that it is committed. */
-  let unapplied: Buffer | undefined;
+  let unapplied: { readonly index: number; readonly bytes: Buffer } | undefined;
   const send = soon(() => {
-    if (forwarded.length > 0 || writes.length === 0) return;
+    if (forwarded.length > 0 || replies.length === 0) return;
     leader.write(frame(forward, 0, 0, Buffer.concat(writes)));
     [forwarded, writes, replies] = [replies, [], []];
   });
+  const applyUpTo = (index: number): void => {
+    if (unapplied === undefined || unapplied.index > index) return;
+    apply(unapplied.bytes);
+    unapplied = undefined;
+  };
   const take = (type: number, index: number, payload: Buffer): void => {
-    if (type === heartbeat) return void leader.write(frame(heartbeat, 0, 0));
-    const previous = unapplied;
-    unapplied = type === append ? Buffer.from(payload) : undefined;
-    if (unapplied !== undefined) log(unapplied, () => leader.write(frame(ack, 0, index)));
-    if (previous !== undefined) apply(previous);
-    if (type !== committed) return;
-    for (const reply of forwarded.splice(0)) reply();
-    send();
+    if (type === append) {
+      const bytes = Buffer.from(payload);
+      log(bytes, () => leader.write(frame(ack, 0, index)));
+      applyUpTo(index - 1);
+      unapplied = { index, bytes };
+    } else if (type === committed) {
+      applyUpTo(index);
+      for (const reply of forwarded.splice(0)) reply();
+      send();
+    } else leader.write(frame(type, 0, 0));
   };
   const leader = await connect(leaderPort, frameReader(0, take));
   return (bytes, reply) => {

@@ -1,5 +1,5 @@
 import type { Socket } from "node:net";
-import type { Apply, Submit } from "./replication.ts";
+import { type Apply, noWrites, type Submit } from "./replication.ts";
 import type { Reader } from "./sockets.ts";
 import type { Store } from "./store.ts";
 
@@ -12,23 +12,31 @@ const bounds = new Int32Array(32);
 
 /**
  * Serves SET, GET and ROLE, which it recognizes by their first letters, and replies OK to everything else. Without
- * `submit`, it executes writes immediately.
+ * `submit`, it executes commands immediately. With it, a pipeline must not mix SET with other commands.
  */
 export function respReader(socket: Socket, store: Store, role: string, submit: Submit | undefined): Reader {
-  return (bytes, end) => {
+  const answer: Reader = (bytes, end) => {
     let replies = "";
-    let hasWrites = false;
     let at = 0;
     for (let next = parse(bytes, 0, end); next > 0; at = next, next = parse(bytes, at, end)) {
       const letter = bytes[bounds[0]!]! | lowerCaseBit;
       if (letter === g) replies += bulk(store.get(bytes, bounds[2]!, bounds[3]!));
       else replies += letter === r ? `*1\r\n${bulk(role)}` : ok;
-      if (letter !== s) continue;
-      if (submit === undefined) set(store, bytes);
-      else hasWrites = true;
+      if (letter === s && submit === undefined) set(store, bytes);
     }
-    if (hasWrites) submit?.(Buffer.from(bytes.subarray(0, at)), () => socket.write(replies, "latin1"));
-    else if (at > 0) socket.write(replies, "latin1");
+    if (at > 0) socket.write(replies, "latin1");
+    return at;
+  };
+  if (submit === undefined) return answer;
+  return (bytes, end) => {
+    let at = 0;
+    let writes = 0;
+    for (let next = parse(bytes, 0, end); next > 0; at = next, next = parse(bytes, at, end))
+      if ((bytes[bounds[0]!]! | lowerCaseBit) === s) writes++;
+    if (at === 0) return 0;
+    const commands = Buffer.from(bytes.subarray(0, at));
+    if (writes > 0) submit(commands, () => socket.write(ok.repeat(writes), "latin1"));
+    else submit(noWrites, () => answer(commands, at));
     return at;
   };
 }
