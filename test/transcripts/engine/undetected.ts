@@ -21,4 +21,5 @@ export const undetected: Readonly<Record<string, string>> = {
   "copyGrowthLimits = 9": needsGrowthLimit,
   "deliveryGrowthLimits = 9": needsGrowthLimit,
   "linkSessions = 9": onlyProposals,
+  "savedAccesses = 11": "It decides what snapshot files include, which transcripts do not write.",
 };

@@ -191,5 +191,6 @@ export const ruleScenarios: readonly Scenario[] = [
     entry KVORUM UNBLOCK GONE 1
     alone LRANGE list 0 -1`,
   ),
+  scenario("emptiedEntries", 10, "entry <<101:XADD s # f v ; >>XDEL s 2"),
   scenario("lastExistingEntry", 10, "multi XADD s 1 f v ; XADD s 2 f v ; XDEL s 2 ; XREAD STREAMS s +"),
 ];
