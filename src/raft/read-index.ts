@@ -28,7 +28,7 @@ class RoundReads {
   }
 }
 
-/** Takes the place of the open round while there is none. Nothing is added to it. */
+/** Placeholder while no round is open. Nothing is added to it. */
 const noReads: RoundReads = new RoundReads();
 
 /**

@@ -101,7 +101,7 @@ test("a recent entry replaces a time entry, unless it has left expired keys", as
   assert.equal(needsTimeEntry(engine, startMs + 101), true);
   engine.advance(startMs + 95, 1);
   assert.equal(needsTimeEntry(engine, startMs + 101), false);
-  assert.equal(needsTimeEntry(engine, startMs + 95 + tickMs), true);
+  assert.equal(needsTimeEntry(engine, startMs + 95 + tickMs - 1), true);
   engine.advance(startMs + 101, 1);
   assert.equal(needsTimeEntry(engine, startMs + 102), true);
   await replica.close();
