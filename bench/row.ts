@@ -30,6 +30,14 @@ export interface Row {
 /** Starts a server that persists to `storage`, or an in-memory server if `storage` is omitted. */
 export type Start = (storage?: Storage) => Promise<Server>;
 
+/** The properties of a load that affect its warm-up. */
+export interface LoadTraits {
+  /** Whether it has few operations per second, and so warms up Node.js slowly. */
+  readonly isSlow?: boolean;
+  /** Whether each run adds data, so that both sides must have the same number of runs. */
+  readonly addsData?: boolean;
+}
+
 /** The context that a row runs in. */
 export interface Bench {
   /** Whether this is a smoke test, with fewer pairs and smaller sizes. */
@@ -54,14 +62,13 @@ export interface Bench {
   inPairs<T>(what: string, ours: PairRun<T>, peer: PairRun<T> | undefined, count?: number): Promise<Pairs<T>>;
   /**
    * Warms up each side until its CPU time per operation has stopped falling, and then alternates their runs. It runs
-   * nothing, and returns no pairs, for a workload that is not wanted. `patienceMs` is for a load that makes few calls per
-   * second, and so warms up Node.js slowly.
+   * nothing, and returns no pairs, for a workload that is not wanted.
    */
   inWarmPairs<T extends { readonly cpuMicrosPerOp: number }>(
     label: string,
     ours: () => Promise<T>,
     peer: (() => Promise<T>) | undefined,
-    patienceMs?: number,
+    traits?: LoadTraits,
   ): Promise<Pairs<T>>;
   /** Whether this run must measure any metric whose name starts with the words of `label`. */
   wants(label: string): boolean;

@@ -1,5 +1,5 @@
 import { DataFolders } from "./data-folders.ts";
-import { usualPatienceMs, warmUp } from "./load/warm-up.ts";
+import { plateausMs, warmUp } from "./load/warm-up.ts";
 import { watchDisturbance } from "./measure/disturbance.ts";
 import { UsageError } from "./options.ts";
 import { inPairs, type PairRun } from "./pairs.ts";
@@ -100,15 +100,19 @@ function benchOf(row: Row, options: RunOptions, commands: Set<string>, folders: 
       };
       return inPairs(count, announced(runOurs, "kvorum"), runPeer && announced(runPeer, "peer"));
     },
-    inWarmPairs: async (label, runOurs, runPeer, patienceMs = usualPatienceMs) => {
+    inWarmPairs: async (label, runOurs, runPeer, { isSlow = false, addsData = false } = {}) => {
       if (!bench.wants(label)) return { ours: [], peer: [] };
+      const plateauMs = plateausMs[isSlow ? "slowLoad" : row.isCluster ? "cluster" : "node"];
       const warm = async (side: string, run: typeof runOurs, ms: number): Promise<void> => {
         if (isQuick) await run();
-        else say(`${label}, ${side} is warm after ${Math.round((await warmUp(run, ms)) / 1_000)} s`);
+        else say(`${label}, ${side} warm after ${Math.round((await warmUp(run, ms)) / 1_000)} s`);
       };
-      await warm("kvorum", runOurs, patienceMs);
-      if (runPeer !== undefined)
-        await warm("peer", runPeer, baseline === undefined ? usualPatienceMs : patienceMs);
+      if (runPeer === undefined) await warm("kvorum", runOurs, plateauMs);
+      else if (addsData) await warm("both", () => runPeer().then(runOurs), 2 * plateauMs);
+      else {
+        await warm("kvorum", runOurs, plateauMs);
+        await warm("peer", runPeer, baseline === undefined ? plateausMs.node : plateauMs);
+      }
       return bench.inPairs(label, runOurs, runPeer);
     },
     wants: (label) => metrics?.some((metric) => `${metric} `.startsWith(`${label} `)) ?? true,

@@ -2,7 +2,7 @@ import { createHistogram } from "node:perf_hooks";
 import type { Report } from "./redis-benchmark.ts";
 
 /** The fraction by which a generator extends its load before it starts the stopwatch, so that its own code is compiled. */
-export const warmUpPart = 0.2;
+export const warmUpFraction = 0.2;
 
 /** Measures a load inside its generator and prints the result in the format that `measured` parses. */
 export class Stopwatch {
@@ -24,6 +24,8 @@ export class Stopwatch {
 
   /** Prints the result. The servers' CPU time also covers the generator's warm-up, so its operations count too. */
   print(operations: number): void {
-    console.log(JSON.stringify({ ...this.result(operations), operations: operations * (1 + warmUpPart) }));
+    console.log(
+      JSON.stringify({ ...this.result(operations), operations: operations * (1 + warmUpFraction) }),
+    );
   }
 }

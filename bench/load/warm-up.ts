@@ -2,19 +2,21 @@
 const stepMs = 1_000;
 /** A step counts as cheaper if its CPU time per operation is below this fraction of the lowest so far. */
 const cheaperBelow = 0.97;
-/** The patience for a load that saturates the server, and for a slower one. V8 optimizes code by the number of calls. */
-export const usualPatienceMs = 4_000;
-export const slowPatienceMs = 12_000;
+/**
+ * For how long the CPU time must not have fallen. V8 optimizes code by the number of calls, which a cluster makes fewer
+ * of than one node, and a load that does not saturate it fewer still.
+ */
+export const plateausMs = { node: 4_000, cluster: 8_000, slowLoad: 12_000 } as const;
 /** Ends the warm-up of a server whose CPU time keeps falling. */
 const warmUpMsMax = 180_000;
 
 /**
- * Repeats a load until the server's CPU time per operation has not fallen for `patienceMs`, because V8 optimizes code
+ * Repeats a load until the server's CPU time per operation has not fallen for `plateauMs`, because V8 optimizes code
  * for tens of seconds. Returns the duration in ms.
  */
 export async function warmUp(
   run: () => Promise<{ readonly cpuMicrosPerOp: number }>,
-  patienceMs: number,
+  plateauMs: number,
   nowMs: () => number = () => performance.now(),
 ): Promise<number> {
   const startMs = nowMs();
@@ -26,7 +28,7 @@ export async function warmUp(
     while (nowMs() < endMs);
     const micros = runs.reduce((sum, each) => sum + each) / runs.length;
     if (micros < cheaperBelow * lowest.micros) lowest = { micros, atMs: nowMs() };
-  } while (nowMs() - lowest.atMs < patienceMs && nowMs() - startMs < warmUpMsMax);
+  } while (nowMs() - lowest.atMs < plateauMs && nowMs() - startMs < warmUpMsMax);
   return nowMs() - startMs;
 }
 

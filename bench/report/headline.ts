@@ -29,13 +29,13 @@ export const headline: Readonly<Record<string, readonly Selection[]>> = {
 const head = "| Workload | kvorum | Compared with | Ratio |\n| --- | --- | --- | --- |\n";
 
 /** Formats the README's table. A line that `results` has no metric for is copied from the table `previous`. */
-export function headlineTable({ rows }: Results, previous: string = ""): string {
+export function headlineTable({ rows, machine }: Results, previous: string = ""): string {
   const lines = Object.entries(headline).flatMap(([title, selections]) => [
     lineOf([`**${title}**`, "", "", ""]),
     ...selections.map(([name, metric, label, peerName]) => {
       const figure = rows.find((row) => row.name === name)?.figures.find((each) => each.name === metric);
       if (figure === undefined) return previous.split(/^/m).find((line) => line.startsWith(`| ${label} |`));
-      return lineOf([label, ...cellsOf(figure, peerName)]);
+      return lineOf([label, ...cellsOf(figure, withVersion(peerName, machine))]);
     }),
   ]);
   return head + lines.join("");
@@ -45,6 +45,14 @@ export function headlineTable({ rows }: Results, previous: string = ""): string 
 export function updateHeadline(readme: string, results: Results): string {
   const [before, rest = ""] = readme.split(head);
   return before + rest.replace(/^(\|.+\n)*/, (previous) => headlineTable(results, previous));
+}
+
+/** Adds the major and minor version to the product in a peer's name. */
+function withVersion(peerName: string, { versions }: Results["machine"]): string {
+  return peerName.replace(
+    /Redis|etcd/,
+    (name) => `${name} ${versions[name as "Redis" | "etcd"]?.split(".", 2).join(".")}`,
+  );
 }
 
 /** A throughput is compared by its ratio, and any other metric by the peer's value. */

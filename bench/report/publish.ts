@@ -9,7 +9,7 @@ import { ratioChart } from "./ratio-chart.ts";
 const root = join(import.meta.dirname, "../../..");
 const folder = join(root, "docs/reference");
 
-/** Writes the measured rows to the README and the manual's benchmark page, and draws the manual's chart again. */
+/** Writes the measured rows to the README and the manual, and draws the manual's chart again. */
 export function publish(results: Results): void {
   if (results.isQuick || results.hasCustomServers)
     throw new UsageError(
@@ -18,10 +18,15 @@ export function publish(results: Results): void {
   const release = /^FROM node:(\d+)/m.exec(readFileSync(join(root, "deploy/Dockerfile"), "utf8"))![1];
   if (!results.machine.versions["Node.js"]?.startsWith(`${release}.`))
     throw new UsageError(`--publish: measure again with Node.js ${release}, which the container image uses`);
-  const readme = join(root, "README.md");
-  writeFileSync(readme, updateHeadline(readFileSync(readme, "utf8"), results));
-  const path = join(folder, "benchmarks.md");
-  const manual = updateTables(readFileSync(path, "utf8"), results);
-  writeFileSync(path, manual);
+  update(join(root, "README.md"), (text) => updateHeadline(text, results));
+  update(join(root, "docs/operations/production.md"), (text) => updateTables(text, results));
+  const manual = update(join(folder, "benchmarks.md"), (text) => updateTables(text, results));
   writeFileSync(join(folder, "benchmarks.svg"), ratioChart(manual));
+}
+
+/** Rewrites a file, and returns its new text. */
+function update(path: string, change: (text: string) => string): string {
+  const text = change(readFileSync(path, "utf8"));
+  writeFileSync(path, text);
+  return text;
 }

@@ -1,5 +1,18 @@
 export type Selection = readonly [row: string, metric: string, label: string, peerName: string];
 
+const cacheLines = [2_000, 8_000].flatMap((rate) =>
+  ["default", "leased"].flatMap((mode): Selection[] => {
+    const [metric, label] = [
+      `${mode} ${rate} op/s, all members CPU use`,
+      `${rate.toLocaleString("en-US")} op/s, ${mode} reads`,
+    ];
+    return [
+      ["durable-cache", `${metric} of the busiest member`, `${label}, busiest member`, "durable Redis"],
+      ["durable-cache", metric, `${label}, all three`, "durable Redis"],
+    ];
+  }),
+);
+
 /** The metrics that the manual shows, by table. */
 export const selections: Readonly<Record<string, readonly Selection[]>> = {
   "One node": [
@@ -117,6 +130,7 @@ export const selections: Readonly<Record<string, readonly Selection[]>> = {
       "durable Redis",
     ],
   ],
+  "CPU for a cache": cacheLines,
   Resources: [
     ["memory-per-key", "10 M keys", "Memory, 10 million keys", "Redis"],
     ["memory-per-key-valkey", "10 M keys", "Memory, 10 million keys", "Valkey"],

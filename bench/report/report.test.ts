@@ -108,7 +108,7 @@ test("the README's table has the lines of --headline, which the manual shows too
 test("the headline rounds a throughput, and keeps the lines that were not measured", () => {
   const kept = "| etcd put | 1/s | Three members of etcd | 2.0x |\n";
   const text = headlineTable(results, `| \`SET\` | 1/s | Redis | 2.0x |\n${kept}`);
-  assert.ok(text.includes("| `SET` | 91,000/s | Redis | 0.91x |\n"), text);
+  assert.ok(text.includes("| `SET` | 91,000/s | Redis 7.0 | 0.91x |\n"), text);
   assert.ok(text.endsWith(kept), text);
 });
 

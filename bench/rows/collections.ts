@@ -88,6 +88,7 @@ async function measure(bench: Bench, pipeline: number): Promise<Findings> {
       label,
       () => redisBenchmark(ours, load),
       () => redisBenchmark(peer, load),
+      { addsData: work.words[0] === "lpush" || work.words[0] === "sadd" },
     );
     cases.push({ label, runs });
   }

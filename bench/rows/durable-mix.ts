@@ -5,7 +5,7 @@ import { fill } from "../load/fill.ts";
 import type { MixLatencyMs } from "../load/mix-latency.ts";
 import { type Measured, measured } from "../load/redis-benchmark.ts";
 import { valueBytes } from "../load/set-batch.ts";
-import { runsOfDuration, slowPatienceMs, usualPatienceMs } from "../load/warm-up.ts";
+import { runsOfDuration } from "../load/warm-up.ts";
 import { pick } from "../pairs.ts";
 import { bareMembers } from "../peers/bare-servers.ts";
 import type { Cluster, ClusterKind } from "../peers/cluster.ts";
@@ -148,12 +148,9 @@ async function measure(bench: Bench, { syncMs, modes, workloads, floor }: Plan):
   ): Promise<Figure[]> => {
     const on = (cluster: Cluster) =>
       runsOfDuration(runMs, requestsMin, (requests) => workload.run(cluster, requests));
-    const patienceMs = workload.hasFixedRate || syncMs > 0 ? slowPatienceMs : usualPatienceMs;
+    const traits = { isSlow: workload.hasFixedRate || syncMs > 0 };
     recordCommand(bench, workload);
-    return figuresOf(
-      { label, runs: await bench.inWarmPairs(label, on(ours), on(other), patienceMs) },
-      workload,
-    );
+    return figuresOf({ label, runs: await bench.inWarmPairs(label, on(ours), on(other), traits) }, workload);
   };
   const figures: Figure[] = [];
   for (const mode of modes.filter(bench.wants)) {
@@ -219,11 +216,26 @@ function figuresOf({ label, runs }: Case, { hasFixedRate }: Workload): Figure[] 
       ...pick(runs, (run) => run.opsPerSecond),
     },
     ...cpuFiguresOf({ label, runs }),
+    ...(hasFixedRate ? coreFiguresOf({ label, runs }) : []),
     { name: `${label} p99`, unit: "ms", better: "lower", ...pick(runs, (run) => run.latencyMs.p99) },
     latency("get", "p50"),
     latency("get", "p90"),
     latency("get", "p99"),
     latency("set", "p50"),
     latency("set", "p99"),
+  ];
+}
+
+/** Returns the CPU use of all members and of the busiest one, as a percentage of one core. */
+function coreFiguresOf({ label, runs }: Case): Figure[] {
+  const use = (name: string, microsPerOp: (run: Measured) => number): Figure => ({
+    name: `${label} CPU use${name}`,
+    unit: "%",
+    better: "lower",
+    ...pick(runs, (run) => (microsPerOp(run) * run.opsPerSecond) / 10_000),
+  });
+  return [
+    use("", (run) => run.cpuMicrosPerOp),
+    use(" of the busiest member", (run) => Math.max(...run.memberMicrosPerOp)),
   ];
 }

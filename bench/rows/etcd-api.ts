@@ -1,7 +1,8 @@
-import { type ClientLoad, type ClientMeasured, clientLoad, clientLoadCommand } from "../load/client-load.ts";
+import { type ClientLoad, clientLoad, clientLoadCommand } from "../load/client-load.ts";
 import type { ClientKind } from "../load/clients.ts";
 import { type ClosedTarget, closedLoad, closedLoadCommand } from "../load/closed-load.ts";
 import type { EtcdCommand } from "../load/etcd-requests.ts";
+import { type Measured, measured } from "../load/redis-benchmark.ts";
 import { valueBytes } from "../load/set-batch.ts";
 import { type Pairs, pick } from "../pairs.ts";
 import type { Cluster } from "../peers/cluster.ts";
@@ -63,12 +64,12 @@ async function measure(bench: Bench): Promise<Findings> {
     const by = (client: ClientKind, cluster: Cluster) => {
       const full: ClientLoad = { ...load, client };
       bench.started(shown(pinned(sharedCores, clientLoadCommand("PORT,PORT,PORT", full))));
-      return () => clientLoad(portsOf(cluster), full, sharedCores);
+      return () =>
+        measured(cluster.pids, full.requests, () => clientLoad(portsOf(cluster), full, sharedCores));
     };
     const label = `KvClient ${command.toUpperCase()}`;
-    if (!bench.wants(label)) continue;
     figures.push(
-      ...figuresOf(label, await bench.inPairs(label, by("kvorum", ours), peer && by("etcd3", peer))),
+      ...figuresOf(label, await bench.inWarmPairs(label, by("kvorum", ours), peer && by("etcd3", peer))),
     );
   }
   return { ...findings, figures: [...findings.figures, ...figures] };
@@ -84,7 +85,7 @@ async function fill(target: ClosedTarget): Promise<void> {
   await closedLoad(target, { ...load, inSequence: true });
 }
 
-function figuresOf(label: string, runs: Pairs<ClientMeasured>): Figure[] {
+function figuresOf(label: string, runs: Pairs<Measured>): Figure[] {
   return [
     {
       ...({ name: `${label} throughput`, unit: "op/s", better: "higher" } as const),

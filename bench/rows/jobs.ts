@@ -1,5 +1,4 @@
 import { jobsOf, type QueueLoad, queueLoad } from "../load/queue-load.ts";
-import { slowPatienceMs } from "../load/warm-up.ts";
 import { pick } from "../pairs.ts";
 import type { Cluster } from "../peers/cluster.ts";
 import { durableRedis } from "../peers/redis-replicas.ts";
@@ -33,7 +32,7 @@ async function measure(bench: Bench): Promise<Findings> {
     "jobs",
     async () => queueLoad(await leaderOf(ours), load),
     async () => queueLoad(await leaderOf(peer), load),
-    slowPatienceMs,
+    { isSlow: true },
   );
   // A follower confirms its blocked worker before each wakeup.
   const onFollower = (cluster: Cluster) => async () => {

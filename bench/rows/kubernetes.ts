@@ -4,7 +4,6 @@ import { reserveSubnet } from "../../test/support/subnet.ts";
 import { etcdCalls } from "../load/etcd-requests.ts";
 import { type Measured, measured } from "../load/redis-benchmark.ts";
 import { Stopwatch } from "../load/stopwatch.ts";
-import { slowPatienceMs } from "../load/warm-up.ts";
 import type { Cluster } from "../peers/cluster.ts";
 import { isInstalled } from "../programs.ts";
 import type { Findings } from "../results.ts";
@@ -45,7 +44,7 @@ async function measure(bench: Bench): Promise<Findings> {
   const puts = onOurs === undefined ? Array.from({ length: callers }, (_, i) => putsTo(ours, i)) : [];
   const runOurs = () => create(server, ours.pids, count, puts);
   const runPeer = peer && onPeer && (() => create(onPeer, peer.pids, count));
-  const runs = await bench.inWarmPairs("create", runOurs, runPeer, slowPatienceMs);
+  const runs = await bench.inWarmPairs("create", runOurs, runPeer, { addsData: true });
   const cases: Case[] = [{ label: "create", runs }];
   return findingsOf(cases, missingRemarks(peer));
 }

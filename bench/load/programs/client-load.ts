@@ -3,7 +3,7 @@ import { parseArgs } from "node:util";
 import { type ClientKind, connectClient } from "../clients.ts";
 import { MixLatency } from "../mix-latency.ts";
 import { keyOf, valueBytes } from "../set-batch.ts";
-import { warmUpPart } from "../stopwatch.ts";
+import { warmUpFraction } from "../stopwatch.ts";
 
 /**
  * Runs concurrent callers on one Node.js client in this process. Each waits for its reply before sending the
@@ -49,7 +49,7 @@ const calls: Readonly<Record<string, (key: string) => Promise<unknown>>> = {
 };
 const isMix = options.command === "mix";
 const call = calls[isMix ? "get" : options.command!]!;
-await make(Math.ceil(requests * warmUpPart));
+await make(Math.ceil(requests * warmUpFraction));
 const allocatedBytesPerOp = await weigh(Math.min(weighedMax, requests));
 const latency = createHistogram();
 const mixLatency = new MixLatency();
@@ -65,7 +65,7 @@ const ms = (percent: number): number => latency.percentile(percent) / 1_000;
 console.log(
   JSON.stringify({
     opsPerSecond: requests / seconds,
-    operations: requests * (1 + warmUpPart) + Math.min(weighedMax, requests),
+    operations: requests * (1 + warmUpFraction) + Math.min(weighedMax, requests),
     cpuMicrosPerOp: (user + system) / requests,
     latencyMs: { p50: ms(50), p95: ms(95), p99: ms(99), max: latency.max / 1_000 },
     mixMs: mixLatency.ms,

@@ -1,7 +1,7 @@
 import { parseArgs } from "node:util";
 import { Queue, Worker } from "bullmq";
 import { KvClient } from "../../../src/client/index.ts";
-import { Stopwatch, warmUpPart } from "../stopwatch.ts";
+import { Stopwatch, warmUpFraction } from "../stopwatch.ts";
 
 /**
  * A load of jobs: 50 callers add jobs one at a time, while a worker processes 50 concurrently. The library is
@@ -33,7 +33,7 @@ interface Library {
 
 let onCompleted: (payload: Payload) => void;
 const library = options.library === "consume" ? startConsume() : startBullMq();
-await run(Math.ceil(jobs * warmUpPart));
+await run(Math.ceil(jobs * warmUpFraction));
 const stopwatch = new Stopwatch();
 await run(jobs, (ms) => stopwatch.record(ms));
 stopwatch.print(jobs);

@@ -3,7 +3,7 @@ import type net from "node:net";
 import { parseArgs } from "node:util";
 import { encodeRequest } from "../../../src/protocol/request-encoder.ts";
 import { connect } from "../connect.ts";
-import { Stopwatch, warmUpPart } from "../stopwatch.ts";
+import { Stopwatch, warmUpFraction } from "../stopwatch.ts";
 
 /**
  * One client publishes batches of messages. Each batch begins when all subscribers have received the previous one.
@@ -34,7 +34,7 @@ const request = Buffer.concat(
   Array.from({ length: batch }, () => encodeRequest(["PUBLISH", channel, message])),
 );
 
-await publish(Math.ceil(batches * warmUpPart));
+await publish(Math.ceil(batches * warmUpFraction));
 const stopwatch = new Stopwatch();
 await publish(batches, (ms) => stopwatch.record(ms));
 stopwatch.print(batches * batch);

@@ -3,7 +3,7 @@ import type net from "node:net";
 import { parseArgs } from "node:util";
 import { encodeRequest } from "../../../src/protocol/request-encoder.ts";
 import { connect } from "../connect.ts";
-import { Stopwatch, warmUpPart } from "../stopwatch.ts";
+import { Stopwatch, warmUpFraction } from "../stopwatch.ts";
 
 /**
  * One producer adds batches with one element per blocked worker, using LPUSH and BRPOP, or XADD and
@@ -68,7 +68,7 @@ let taken = 0;
 let allTaken = (): void => {};
 const sockets = await Promise.all(Array.from({ length: workers }, (_, worker) => work(worker)));
 
-await run(Math.ceil(batches * warmUpPart));
+await run(Math.ceil(batches * warmUpFraction));
 const stopwatch = new Stopwatch();
 await run(batches, (ms) => stopwatch.record(ms));
 stopwatch.print(batches * workers);

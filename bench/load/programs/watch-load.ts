@@ -5,7 +5,7 @@ import { connect } from "../connect.ts";
 import { messageOf } from "../etcd-requests.ts";
 import { GrpcChannel, GrpcRequest } from "../grpc-channel.ts";
 import { valueBytes } from "../set-batch.ts";
-import { warmUpPart } from "../stopwatch.ts";
+import { warmUpFraction } from "../stopwatch.ts";
 
 /**
  * Repeatedly changes a key through the etcd API, or through the library named by `--client`. Each change
@@ -46,7 +46,7 @@ const onEvent = (): void => {
 const count = Math.max(Math.min(watchers, ports.length), Math.ceil(watchers / watchesOfConnectionMax));
 const put = await (options.client === undefined ? watchByGrpc() : watchBy(options.client as ClientKind));
 
-await change(Math.ceil(changes * warmUpPart));
+await change(Math.ceil(changes * warmUpFraction));
 latency = createHistogram();
 const startMs = performance.now();
 await change(changes);
@@ -54,7 +54,7 @@ const seconds = (performance.now() - startMs) / 1_000;
 const ms = (percent: number): number => latency.percentile(percent) / 1_000;
 const result = {
   opsPerSecond: (changes * watchers) / seconds,
-  operations: changes * watchers * (1 + warmUpPart),
+  operations: changes * watchers * (1 + warmUpFraction),
   latencyMs: { p50: ms(50), p95: ms(95), p99: ms(99), max: latency.max / 1_000 },
 };
 process.stdout.write(JSON.stringify(result), () => process.exit());
