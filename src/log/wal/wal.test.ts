@@ -14,6 +14,7 @@ import { lowerLimits } from "../../../test/support/with-limits.ts";
 import { limits } from "../../base/limits.ts";
 import { DiskError } from "../../platform/disk/disk.ts";
 import type { Entry } from "../../raft/types.ts";
+import { makeZeroed } from "./spare.ts";
 
 /** Entries with records of 256 bytes, from one index to another. */
 function row(from: number, to: number, term = 1): Entry[] {
@@ -701,4 +702,24 @@ test("appending an entry that leaves a gap or has a lower term is a caller bug",
   assert.throws(() => log.append(entry(4, 1)), /term 1 follows term 2/);
   log.wal.reset({ term: 2, index: 9 });
   assert.throws(() => log.append(entry(9, 2)), /snapshot covers/);
+});
+
+test("a segment is zero-filled in small writes until it is urgent, with one sync per chunk", async () => {
+  const disk = new SimDisk({ seed: 1 });
+  await disk.makeDirectory(directory);
+  const calls = { write: 0, sync: 0 };
+  disk.onCall = (_, call) => {
+    if (call === "write" || call === "sync") calls[call]++;
+  };
+  const path = `${directory}/spare`;
+  const bytes = 2 * limits.logZeroBytes + 100;
+  await makeZeroed(
+    disk,
+    path,
+    bytes,
+    () => false,
+    () => calls.write >= 3,
+  );
+  assert.deepEqual(calls, { write: 3 + 1 + 1 + 1, sync: 3 });
+  assert.equal(await (await disk.open(path, { mode: "read" })).size(), bytes);
 });
