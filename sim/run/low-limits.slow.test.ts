@@ -27,6 +27,7 @@ const fixed: Readonly<Record<string, string>> = {
     containerBufferShare containerRelayShare containerBytesSafe retentionDiskShare retentionSnapshotFactor
     retentionFreeBytesMin retentionFillBytesPerSecond connectionsGuaranteed containerRefuseShare lowSpaceShare
     lowSpaceShareBytes lowSpaceBytesMin`,
+  "The size of a write of zeros, whose result does not depend on it": "logZeroWriteBytes",
   "The valid range of a setting": "clientsBytesMin configBytesMax intendedVotersMax etcdRaisedOperationsMax",
   "Lowered by greedy-client.ts or etcd/slicing.ts": "sessionsMax etcdElementsPerSlice etcdChangedBytesAtOnce",
 };
