@@ -37,7 +37,7 @@ export interface Measured {
   readonly mixMs?: MixLatencyMs;
   /** CPU time of the server per operation, including all its threads and child processes. */
   readonly cpuMicrosPerOp: number;
-  /** The same for each member of a cluster. `cpuMicrosPerOp` is their sum. */
+  /** CPU time of each server process per operation. `cpuMicrosPerOp` is their sum. */
   readonly memberMicrosPerOp: readonly number[];
   /** CPU utilization of the server and of the generator. A value near 1 identifies the bottleneck. */
   readonly serverBusy: number;

@@ -3,8 +3,8 @@ const stepMs = 1_000;
 /** A step counts as cheaper if its CPU time per operation is below this fraction of the lowest so far. */
 const cheaperBelow = 0.97;
 /**
- * For how long the CPU time must not have fallen. V8 optimizes code by the number of calls, which a cluster makes fewer
- * of than one node, and a load that does not saturate it fewer still.
+ * A warm-up ends when the CPU time per operation has not fallen for this long. V8 optimizes code by the number of calls,
+ * so a cluster needs longer than one node, and a slow load longer than a fast one.
  */
 export const plateausMs = { node: 4_000, cluster: 8_000, slowLoad: 12_000 } as const;
 /** Ends the warm-up of a server whose CPU time keeps falling. */

@@ -174,8 +174,8 @@ export const storageLimits = {
   /** New segments are zero-filled and synced in chunks of this size, so that log writes can interleave. */
   logZeroBytes: 1_048_576, // 1 MiB
   /**
-   * The usual size of each write of such a chunk. Linux caches a write in a folio of the same size, and every later sync of
-   * a record visits all blocks of its folio.
+   * The usual size of the writes that zero-fill a new segment. Linux caches a write in a folio of the same size, and
+   * every later sync of a record visits all blocks of its folio.
    */
   logZeroWriteBytes: 65_536, // 64 KiB
   /**
