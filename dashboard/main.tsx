@@ -10,12 +10,14 @@ import { ConsolePage } from "./console/console.tsx";
 import { KeysPage } from "./keys/keys.tsx";
 import { lastUrl, useHash, viewOf } from "./parts/route.ts";
 import { useSignal } from "./parts/signal.ts";
+import { QueuesPage } from "./queues/queues.tsx";
 import "./styles/base.css";
 import "./styles/bulk.css";
 import "./styles/cluster.css";
 import "./styles/console.css";
 import "./styles/editor.css";
 import "./styles/keys.css";
+import "./styles/queues.css";
 import "./styles/shards.css";
 import "./styles/table.css";
 import { ChangesPage } from "./views/changes.tsx";
@@ -30,6 +32,7 @@ import { LogoutButton, UnfinishedWork } from "./views/unfinished.tsx";
 const views = {
   cluster: { name: "Cluster", show: OverviewPage },
   keys: { name: "Keys", show: KeysPage },
+  queues: { name: "Queues", show: QueuesPage },
   memory: { name: "Memory", show: MemoryPage },
   console: { name: "Console", show: ConsolePage },
   clients: { name: "Clients", show: ClientsPage },

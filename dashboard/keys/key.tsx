@@ -14,6 +14,7 @@ import { keyUrl } from "../parts/route.ts";
 import { useSignal } from "../parts/signal.ts";
 import { shown } from "../parts/text.ts";
 import { Wrapped } from "../parts/wrapped.tsx";
+import { QueueNotice } from "../queues/queues.tsx";
 import { type Details, detailCommands, detailsOf } from "./details.ts";
 import { readDocument } from "./documents.ts";
 import { drafts } from "./drafts.ts";
@@ -116,6 +117,7 @@ export function KeyView({ db, name, hasLeader, changed }: KeyProps) {
             isLeaseKnown={content.lease !== undefined}
           />
         )}
+        {content?.type === "stream" && <QueueNotice db={db} name={name} />}
         {content?.type === "stream" && (
           <Segments<typeof tab> label="Stream" names={["Entries", "Groups"]} chosen={tab} choose={setTab} />
         )}

@@ -67,7 +67,12 @@ export function memoryUrl(db: number, prefix: Bytes): string {
   return `#memory/${db}/${percentEncoded(prefix)}`;
 }
 
-/** The inverse of `keyUrl` and `memoryUrl`. Any other fragment selects database 0. */
+/** The URL of the job queues of a database, or of one of them. */
+export function queueUrl(db: number, key?: Bytes): string {
+  return keyUrl(db, key).replace("#keys", "#queues");
+}
+
+/** The inverse of `keyUrl`, `memoryUrl` and `queueUrl`. Any other fragment selects database 0. */
 export function parseKeyUrl(hash: string): { readonly db: number; readonly key: Bytes | undefined } {
   const [, db = 0, key] = /^#\w+\/(\d{1,10})(?:\/(.*))?$/s.exec(hash) ?? [];
   const decoded = key && encode(key).replace(/%([\da-f]{2})/gi, (_, digits: string) => byteOf(digits));

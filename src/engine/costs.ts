@@ -121,6 +121,10 @@ export const stepsPerGeoNumber = 2_000;
 export const stepsPerPendingEntry = 2_000;
 /** Steps to move a pending entry to another consumer, in addition to `stepsPerChange`. */
 export const stepsPerClaim = 4_000;
+/** Steps to add or remove an idempotent ID of XADD IDMP, in addition to its bytes. */
+export const stepsPerIdempotentId = 30_000;
+/** Steps to hash one field for XADD IDMPAUTO, in addition to its bytes. */
+export const stepsPerContentField = 6_000;
 /** Steps to find one pending entry and its consumer for a reply. */
 export const stepsPerListedPending = 1_000;
 

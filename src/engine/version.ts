@@ -187,6 +187,8 @@ const replayRules = {
   savedAccesses: 11,
   /** Deleting a stream entry frees its fields, unless it is in the last block. */
   emptiedEntries: 11,
+  /** XADD accepts IDMP and IDMPAUTO, and RESTORE keeps their idempotent IDs. */
+  idempotentEntries: 11,
 } as const;
 
 /**

@@ -12,6 +12,7 @@ import type { InFlightWrites } from "./in-flight-writes.ts";
 import type { ImportReport } from "./report.ts";
 import { hasRoundedNumber, roundedNumber } from "./rounding.ts";
 import { type SendPart, StreamParts, wholeStream } from "./stream-parts.ts";
+import { hasLostIds } from "./stream-state.ts";
 
 /** The key to which a value is written. */
 export interface Destination {
@@ -111,7 +112,7 @@ export class KeyWriter implements ValueSink {
   }
 
   stream(): StreamSink {
-    const { key, deadline, done } = this.#to;
+    const { ask, key, deadline, done } = this.#to;
     const send: SendPart = (payload, isLast, state) => {
       const isFirst = this.#parts === undefined;
       // Set the TTL only with the last part. A key that expired between two parts would be reported as a
@@ -121,10 +122,13 @@ export class KeyWriter implements ValueSink {
       this.#then([isFirst ? ["RESTORE", key, ...ttlArguments, "REPLACE"] : ["XRESTORE", key, payload]]);
       this.#clear();
       if (!isLast) return;
-      if (state.hasIdempotentIds)
-        this.#report.skip(`the idempotent IDs (XADD IDMP) of the stream ${quoted(key)}`);
       if (!isFirst && deadline !== 0) this.#then([["PEXPIREAT", key, deadline]]);
-      this.#inFlight.add(0, this.#parts!.then(done));
+      const finish = async (problem: string): Promise<void> => {
+        if (problem === "" && (await hasLostIds(state, ask, key)))
+          this.#report.skip(`the idempotent IDs (XADD IDMP) of the stream ${quoted(key)}`);
+        done(problem);
+      };
+      this.#inFlight.add(0, this.#parts!.then(finish));
     };
     return this.#rdbVersion === undefined ? new StreamParts(send) : wholeStream(this.#rdbVersion, send);
   }

@@ -55,8 +55,36 @@ export async function readStreamState(ask: SendCommand, key: Buffer): Promise<St
   const lastId = idOf(info["last-generated-id"]);
   // Redis before 7.0 reports neither `entries-added` nor `max-deleted-entry-id`.
   const added = (info["entries-added"] ?? -1) as number | bigint;
-  const hasIdempotentIds = Number(info["iids-tracked"]) > 0;
-  return { lastId, deletedId: idOf(info["max-deleted-entry-id"]), added, groups, hasIdempotentIds };
+  const state = { lastId, deletedId: idOf(info["max-deleted-entry-id"]), added, groups };
+  if (info["idmp-duration"] === undefined) return state;
+  const idempotency = {
+    seconds: Number(info["idmp-duration"]),
+    idsMax: Number(info["idmp-maxsize"]),
+    added: Number(info["iids-added"]),
+    duplicates: Number(info["iids-duplicates"]),
+    ids: [],
+  };
+  return { ...state, idempotency, lacksIdempotentIds: Number(info["iids-tracked"]) > 0 };
+}
+
+/**
+ * Returns the DUMP payload of a large stream that has idempotent IDs, which cannot be read in pages. Returns undefined
+ * for any other value, and if the stream is too large for that.
+ */
+export async function dumpIfIdempotent(ask: SendCommand, key: Buffer): Promise<Buffer | undefined> {
+  if (String(await ask(["TYPE", key])) !== "stream" || (await infoField(ask, key, "iids-tracked")) === 0)
+    return undefined;
+  const dump = Number(await ask(["MEMORY", "USAGE", key])) <= dumpedBytesMax && (await ask(["DUMP", key]));
+  return Buffer.isBuffer(dump) ? dump : undefined;
+}
+
+/** DUMP of a stream of this size pauses the source for about a second. */
+const dumpedBytesMax = 268_435_456; // 256 MiB
+
+/** Returns a number of XINFO STREAM, or 0 if the server does not report it. */
+export async function infoField(ask: SendCommand, key: Buffer, name: string): Promise<number> {
+  const reply = await ask(["XINFO", "STREAM", key]);
+  return reply instanceof ReplyError ? 0 : Number(replyFieldsOf(reply)[name] ?? 0);
 }
 
 async function readGroup(ask: SendCommand, key: Buffer, info: ReplyFields): Promise<GroupValue> {

@@ -1,6 +1,7 @@
 import { KvorumError } from "../base/errors.ts";
 import { StreamId } from "../base/stream-id.ts";
 import { encodeDump, finishDump } from "../rdb/dump.ts";
+import { type IdempotentId, needsIdempotency } from "../rdb/idempotency.ts";
 import { Output } from "../rdb/output.ts";
 import type { GroupValue, StreamEntry, StreamSink, StreamState } from "../rdb/value.ts";
 import { type RdbVersion, redis8Version } from "../rdb/version.ts";
@@ -24,7 +25,7 @@ export function wholeStream(version: RdbVersion, send: SendPart): StreamSink {
           "ERR",
           "entries released by XNACK need Redis 8.8 in the destination: claim them first",
         );
-      stream.end(state);
+      stream.end(version === redis8Version ? state : { ...state, idempotency: undefined });
       send(finishDump(out, version), true, state);
     },
   };
@@ -38,6 +39,7 @@ export class StreamParts implements StreamSink {
   readonly #send: SendPart;
   #entries: StreamEntry[] = [];
   #groups: GroupValue[] = [];
+  #ids: IdempotentId[] = [];
   #elements = 0;
   #bytes = 0;
   #added = 0;
@@ -73,6 +75,11 @@ export class StreamParts implements StreamSink {
         this.#elements++;
       }
     }
+    for (const id of state.idempotency?.ids ?? []) {
+      if (this.#isFull) this.#sendPart(state, false);
+      this.#ids.push(id);
+      this.#count([id.producer, id.iid]);
+    }
     this.#sendPart(state, true);
   }
 
@@ -94,13 +101,17 @@ export class StreamParts implements StreamSink {
 
   #sendPart(state: StreamState, isLast: boolean): void {
     const hasReleased = this.#groups.some(({ released }) => released.length > 0);
-    const payload = encodeDump(hasReleased ? redis8Version : 11, (value) => {
+    const idempotency = state.idempotency && { ...state.idempotency, ids: this.#ids };
+    const isRecent =
+      hasReleased || (idempotency !== undefined && needsIdempotency(idempotency, this.#ids.length));
+    const payload = encodeDump(isRecent ? redis8Version : 11, (value) => {
       const stream = value.stream();
       for (const entry of this.#entries) stream.entry(entry);
-      stream.end({ ...state, groups: this.#groups });
+      stream.end({ ...state, groups: this.#groups, idempotency });
     });
     this.#entries = [];
     this.#groups = [];
+    this.#ids = [];
     this.#elements = 0;
     this.#bytes = 0;
     this.#send(payload, isLast, state);

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { StreamState } from "../rdb/value.ts";
 import type { SendCommand } from "./cluster-keys.ts";
 import { problemOf } from "./compare.ts";
-import { readStreamState } from "./stream-pages.ts";
+import { infoField, readStreamState } from "./stream-pages.ts";
 
 /** Servers report idle times, so delivery times are only as exact as the latency and the clocks allow. */
 export const deliveryToleranceMs = 2_000;
@@ -24,6 +24,12 @@ export async function hasSameStreamState(
     problemOf(error);
     return false;
   }
+}
+
+/** Whether the copy of a stream lacks idempotent IDs, because they could not be read or its server does not store them. */
+export async function hasLostIds(source: StreamState, copy: SendCommand, key: Buffer): Promise<boolean> {
+  if (source.lacksIdempotentIds) return true;
+  return Boolean(source.idempotency?.ids.length) && (await infoField(copy, key, "iids-added")) === 0;
 }
 
 export function isSameStreamState(wanted: StreamState, found: StreamState): boolean {

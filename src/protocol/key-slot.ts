@@ -10,20 +10,20 @@ const hasBrace = 0x10000;
  * Returns the Redis Cluster slot of the key bytes[start, end). If the key contains a hash tag (text between
  * the first `{` and the next `}`), only the tag is hashed, so that clients can place keys in the same slot.
  */
-export function keySlot(bytes: Buffer, start = 0, end: number = bytes.length): number {
+export function keySlot(bytes: Uint8Array, start = 0, end: number = bytes.length): number {
   const sum = checksum(bytes, start, end);
   return (sum < hasBrace ? sum : (tagChecksum(bytes, start, end) ?? sum)) & (slotCount - 1);
 }
 
 /** Returns the checksum of the hash tag in a key that contains `{`; undefined if it has no tag. */
-function tagChecksum(bytes: Buffer, start: number, end: number): number | undefined {
+function tagChecksum(bytes: Uint8Array, start: number, end: number): number | undefined {
   const first = indexOf(bytes, openBrace, start, end) + 1;
   const close = indexOf(bytes, closeBrace, first, end);
   return close > first ? checksum(bytes, first, close) : undefined;
 }
 
 /** Returns the offset of `byte` in [start, end), or -1. A loop is fastest here, since keys are short. */
-function indexOf(bytes: Buffer, byte: number, start: number, end: number): number {
+function indexOf(bytes: Uint8Array, byte: number, start: number, end: number): number {
   for (let i = start; i < end; i++) if (bytes[i] === byte) return i;
   return -1;
 }
@@ -32,7 +32,7 @@ function indexOf(bytes: Buffer, byte: number, start: number, end: number): numbe
  * Returns the CRC-16/XMODEM of the bytes, plus `hasBrace` if one of them is `{`. A shard computes it for every
  * key, so it takes one pass and four bytes per step, whose table lookups do not wait for each other.
  */
-function checksum(bytes: Buffer, start: number, end: number): number {
+function checksum(bytes: Uint8Array, start: number, end: number): number {
   const table = crcTable;
   let crc = 0;
   let flag = 0;

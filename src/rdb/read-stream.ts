@@ -1,6 +1,7 @@
 import { type Int64, parseInt64 } from "../base/int64.ts";
 import { StreamId, streamIdBytes } from "../base/stream-id.ts";
 import { copyBytes, viewOf } from "../base/words.ts";
+import { type Idempotency, type IdempotentId, idempotencyRanges, needsIdempotency } from "./idempotency.ts";
 import { type RdbInput, readLength, readText, type Steps } from "./input.ts";
 import { Listpack } from "./packed/listpack.ts";
 import { entryFlags } from "./packed/stream-node.ts";
@@ -9,7 +10,7 @@ import { Text } from "./text.ts";
 import { type GroupValue, type PendingValue, type StreamSink, valueTypes } from "./value.ts";
 
 /** What `StreamLimits` counts. A node is a listpack of entries, and "pending" is a pending entry. */
-export type StreamPart = "node" | "entry" | "group" | "consumer" | "pending";
+export type StreamPart = "node" | "entry" | "group" | "consumer" | "pending" | "iid";
 
 /** Size limits for reading a stream. */
 export interface StreamLimits {
@@ -19,6 +20,8 @@ export interface StreamLimits {
   countUnused(elements: number): void;
   /** Maximum number of fields in one entry. */
   readonly fieldsMax: number;
+  /** Whether the state of XADD IDMP is skipped without validation, as by engine versions before 11. */
+  readonly skipsIdempotency?: boolean;
 }
 
 const unbounded: StreamLimits = { count() {}, countUnused() {}, fieldsMax: Number.POSITIVE_INFINITY };
@@ -64,8 +67,36 @@ export function* readStream(
       input.refuse("a group that comes twice");
     groups.push(group);
   }
-  const hasIdempotentIds = type >= valueTypes.stream4 && (yield* skipIdempotentIds(input));
-  sink.end({ lastId, deletedId, added, groups, ...(hasIdempotentIds && { hasIdempotentIds }) });
+  if (type < valueTypes.stream4 || size.skipsIdempotency) {
+    if (type >= valueTypes.stream4) yield* skipIdempotentIds(input);
+    sink.end({ lastId, deletedId, added, groups });
+    return;
+  }
+  const idempotency = yield* readIdempotency(input, size);
+  const isUsed = idempotency.added > 0 || needsIdempotency(idempotency, idempotency.ids.length);
+  sink.end({ lastId, deletedId, added, groups, ...(isUsed && { idempotency }) });
+}
+
+function* readIdempotency(input: RdbInput, size: StreamLimits): Steps<Idempotency> {
+  const [seconds, idsMax] = [yield* readLength(input), yield* readLength(input)];
+  const isWithin = (value: number, { min, max }: typeof idempotencyRanges.seconds): boolean =>
+    value >= min && value <= max;
+  if (!isWithin(seconds, idempotencyRanges.seconds) || !isWithin(idsMax, idempotencyRanges.idsMax))
+    input.refuse("an IDMP setting that is out of range");
+  const ids: IdempotentId[] = [];
+  for (let producers = yield* readLength(input); producers > 0; producers--) {
+    const producer = yield* readCopy(input);
+    size.count("iid", producer.length);
+    for (let left = yield* readLength(input); left > 0; left--) {
+      const [iid, entryId] = [yield* readCopy(input), new StreamId()];
+      size.count("iid", producer.length + iid.length);
+      yield* readId(input, entryId);
+      ids.push({ producer, iid, entryId });
+    }
+  }
+  const counter = (value: number): number => Math.min(value, Number.MAX_SAFE_INTEGER);
+  const [added, duplicates] = [counter(yield* readLength(input)), counter(yield* readLength(input))];
+  return { seconds, idsMax, added, duplicates, ids };
 }
 
 /** An entry's flags, the two parts of its ID, and its number of elements. */

@@ -23,21 +23,18 @@ export function* skipArray(input: RdbInput): Steps {
 
 /**
  * Skips the state of XADD IDMP at the end of a stream: two settings, the idempotent IDs of each producer with
- * their entry IDs, and two counters. Returns whether there were any IDs.
+ * their entry IDs, and two counters.
  */
-export function* skipIdempotentIds(input: RdbInput): Steps<boolean> {
-  let hasIds = false;
+export function* skipIdempotentIds(input: RdbInput): Steps {
   yield* skipLengths(input, 2);
   for (let producers = yield* readLength(input); producers > 0; producers--) {
     yield* skipTexts(input, 1);
     for (let ids = yield* readLength(input); ids > 0; ids--) {
-      hasIds = true;
       yield* skipTexts(input, 1);
       yield* skipLengths(input, 2);
     }
   }
   yield* skipLengths(input, 2);
-  return hasIds;
 }
 
 export function* skipTexts(input: RdbInput, count: number): Steps {

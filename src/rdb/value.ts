@@ -1,5 +1,6 @@
 import type { Int64 } from "../base/int64.ts";
 import type { StreamId } from "../base/stream-id.ts";
+import type { Idempotency } from "./idempotency.ts";
 import type { Dialect } from "./version.ts";
 
 /** Value types that Redis and kvorum both support, named as TYPE reports them. */
@@ -79,8 +80,10 @@ export interface StreamState {
   /** Number of entries ever added to the stream. */
   readonly added: Int64;
   readonly groups: readonly GroupValue[];
-  /** Whether the source also had idempotent IDs (XADD IDMP of Redis 8.6), which kvorum does not store. */
-  readonly hasIdempotentIds?: boolean;
+  /** The state of XADD IDMP, if the stream has used it. */
+  readonly idempotency?: Idempotency | undefined;
+  /** Whether the source has idempotent IDs that are missing here. Only DUMP reveals them. */
+  readonly lacksIdempotentIds?: boolean;
 }
 
 export interface GroupValue {

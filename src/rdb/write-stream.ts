@@ -1,8 +1,9 @@
 import type { Int64 } from "../base/int64.ts";
 import { StreamId, streamIdBytes } from "../base/stream-id.ts";
 import { viewOf } from "../base/words.ts";
+import { type Idempotency, type IdempotentId, needsIdempotency, noIdempotency } from "./idempotency.ts";
 import { Output } from "./output.ts";
-import { nodeBytesMax, nodeEntriesMax, textsOf, writeEntry, writeHead } from "./packed/stream-node.ts";
+import { nodeBytesMax, nodeEntriesMax, writeEntries } from "./packed/stream-node.ts";
 import { ListpackWriter } from "./packed/write-listpack.ts";
 import type { GroupValue, PendingValue, StreamEntry, StreamSink, StreamState } from "./value.ts";
 import { valueTypes } from "./value.ts";
@@ -39,33 +40,25 @@ export class StreamWriter implements StreamSink {
     this.#firstId ??= entry.id;
   }
 
-  end({ lastId, deletedId, added, groups }: StreamState): void {
+  end({ lastId, deletedId, added, groups, idempotency = noIdempotency }: StreamState): void {
     const { out } = this;
-    // Only Redis 8.8 and later can read released entries, so their encoding is used only if there are any.
-    if (groups.some(({ released }) => released.length > 0)) this.type = valueTypes.stream5;
+    // Only Redis 8.8 and later can read this encoding, so it is used only if the stream needs it.
+    const hasReleased = groups.some(({ released }) => released.length > 0);
+    if (hasReleased || needsIdempotency(idempotency, idempotency.ids.length)) this.type = valueTypes.stream5;
     this.#writeNode();
     out.length(this.#length);
     for (const id of [lastId, this.#firstId ?? new StreamId(), deletedId]) writeId(out, id);
     writeInt64(out, added);
     out.length(groups.length);
     for (const group of groups) this.#writeGroup(group);
-    if (this.type === valueTypes.stream5) writeNoIdempotentIds(out);
+    if (this.type === valueTypes.stream5) writeIdempotency(out, idempotency);
   }
 
   #writeNode(): void {
     const [first] = this.#entries;
     if (first === undefined) return;
     const pack = this.#pack;
-    const newEntryOf = ({ id, texts }: StreamEntry) => ({
-      id,
-      texts: textsOf(texts),
-      first: 0,
-      fields: texts.length / 2,
-    });
-    writeHead(pack, newEntryOf(first), this.#entries.length);
-    for (const entry of this.#entries)
-      writeEntry(pack, newEntryOf(entry), first.id, haveSameFields(entry, first));
-    pack.finish();
+    writeEntries(pack, this.#entries);
     this.out.text(bytesOf(first.id), 0, streamIdBytes);
     this.out.text(pack.out.bytes, 0, pack.out.end);
     this.nodes++;
@@ -104,16 +97,29 @@ export class StreamWriter implements StreamSink {
   }
 }
 
-/** Writes the state of XADD IDMP for a stream that has not used it: Redis' two default settings, and zeros. */
-export function writeNoIdempotentIds(out: Output): void {
-  for (const number of [100, 100, 0, 0, 0]) out.length(number);
+/** Writes the state of XADD IDMP: two settings, the IDs of each producer, and two counters. */
+function writeIdempotency(out: Output, { seconds, idsMax, added, duplicates, ids }: Idempotency): void {
+  const producers: IdempotentId[][] = [];
+  for (const id of ids)
+    if (producers.at(-1)?.[0]?.producer.equals(id.producer)) producers.at(-1)!.push(id);
+    else producers.push([id]);
+  for (const number of [seconds, idsMax, producers.length]) out.length(number);
+  for (const own of producers) {
+    writeProducer(out, own[0]!.producer, own.length);
+    for (const id of own) writeIdempotentId(out, id);
+  }
+  for (const counter of [added, duplicates]) writeInt64(out, counter);
 }
 
-function haveSameFields({ texts }: StreamEntry, other: StreamEntry): boolean {
-  return (
-    texts.length === other.texts.length &&
-    texts.every((text, i) => i % 2 === 1 || text.equals(other.texts[i]!))
-  );
+/** Writes the name of a producer, and the number of its idempotent IDs that follow. */
+export function writeProducer(out: Output, producer: Buffer, ids: number): void {
+  out.text(producer, 0, producer.length);
+  out.length(ids);
+}
+
+export function writeIdempotentId(out: Output, { iid, entryId }: IdempotentId): void {
+  out.text(iid, 0, iid.length);
+  writeId(out, entryId);
 }
 
 /** Encodes a stream ID into a shared buffer, which is valid until the next call. */

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { evaluate } from "../../src/client/api/commands.ts";
 import { Script } from "../../src/client/api/script.ts";
-import type { JobWrites } from "../../src/client/coordination/job.ts";
+import type { JobWrites } from "../../src/client/jobs/job.ts";
 import { counting, fullStore, interruptions, store, transaction } from "./full-store.ts";
 import { VirtualJobs } from "./virtual-jobs.ts";
 

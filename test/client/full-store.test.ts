@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Consumer } from "../../src/client/coordination/consumer.ts";
-import type { JobWrites } from "../../src/client/coordination/job.ts";
-import type { JobHandler } from "../../src/client/coordination/worker.ts";
 import { KvClientError } from "../../src/client/errors.ts";
+import type { JobWrites } from "../../src/client/jobs/job.ts";
+import type { JobHandler } from "../../src/client/jobs/worker.ts";
 import { counting, fullStore, interruptions, store, transaction } from "./full-store.ts";
 import { type Fault, failWith, VirtualJobs } from "./virtual-jobs.ts";
 

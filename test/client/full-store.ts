@@ -1,6 +1,6 @@
 import { Script } from "../../src/client/api/script.ts";
-import type { JobWrites } from "../../src/client/coordination/job.ts";
 import type { KvClientError } from "../../src/client/errors.ts";
+import type { JobWrites } from "../../src/client/jobs/job.ts";
 import { VirtualJobs } from "./virtual-jobs.ts";
 
 const increment: Script = new Script("return redis.call('INCR', KEYS[1])");

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Claims } from "../../src/client/coordination/claims.ts";
 import { Consumer } from "../../src/client/coordination/consumer.ts";
-import type { Job } from "../../src/client/coordination/job.ts";
+import type { Job } from "../../src/client/jobs/job.ts";
 import { encodeRenames } from "../../src/protocol/commands/renames.ts";
 import { type Fault, failWith, VirtualJobs } from "./virtual-jobs.ts";
 

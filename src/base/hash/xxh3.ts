@@ -28,6 +28,50 @@ export function xxh3InParts(length: number, read: (from: number, to: number) => 
   return avalanche(mergeLanes(viewOf(read(length - 64, length)), 64, BigInt(length) * prime1));
 }
 
+/** Computes the 128-bit XXH3 hash of at least 4 bytes, as its lower and upper half. */
+export function xxh128(view: DataView, from: number, to: number): [low: bigint, high: bigint] {
+  const length = to - from;
+  if (length <= 16) return length <= 8 ? hash128Tiny(view, from, to) : hash128Short(view, from, to);
+  const size = BigInt(length);
+  if (length > 240) {
+    const low = avalanche(sumLong(view, from, to, size * prime1));
+    return [low, avalanche(foldLanes(117, ~(size * prime2)))];
+  }
+  let [low, high] = [size * prime1, 0n];
+  const mixPair = (first: number, second: number, secretAt: number): void => {
+    low = (low + mix(view, first, secretAt)) ^ (u64(view, second) + u64(view, second + 8));
+    high = (high + mix(view, second, secretAt + 16)) ^ (u64(view, first) + u64(view, first + 8));
+  };
+  if (length <= 128)
+    for (let at = ((length - 1) >> 5) * 16; at >= 0; at -= 16) mixPair(from + at, to - at - 16, 2 * at);
+  else {
+    for (let at = 0; at < 128; at += 32) mixPair(from + at, from + at + 16, at);
+    [low, high] = [avalanche(low), avalanche(high)];
+    for (let at = 128; at + 32 <= length; at += 32) mixPair(from + at, from + at + 16, at - 125);
+    mixPair(to - 16, to - 32, 103);
+  }
+  return [avalanche(low + high), wrap(-avalanche(low * prime1 + high * prime4 + size * prime2))];
+}
+
+function hash128Tiny(view: DataView, from: number, to: number): [bigint, bigint] {
+  const combined = (BigInt(view.getUint32(to - 4, true)) << 32n) | BigInt(view.getUint32(from, true));
+  const product = (combined ^ u64(secret, 16) ^ u64(secret, 24)) * (prime1 + BigInt(4 * (to - from)));
+  const high = wrap((product >> 64n) + (product << 1n));
+  let low = wrap(product) ^ (high >> 3n);
+  low = wrap((low ^ (low >> 35n)) * mixPrime2);
+  return [low ^ (low >> 28n), avalanche(high)];
+}
+
+function hash128Short(view: DataView, from: number, to: number): [bigint, bigint] {
+  const last = u64(view, to - 8);
+  const product = (u64(view, from) ^ last ^ u64(secret, 32) ^ u64(secret, 40)) * prime1;
+  const keyed = last ^ u64(secret, 48) ^ u64(secret, 56);
+  const high = wrap((product >> 64n) + keyed + BigInt.asUintN(32, keyed) * 0x85ebca76n);
+  scratch.setBigUint64(0, high, true);
+  const mixed = (wrap(product + (BigInt(to - from - 1) << 54n)) ^ scratch.getBigUint64(0)) * prime2;
+  return [avalanche(mixed), avalanche((mixed >> 64n) + high * prime2)];
+}
+
 function hashTiny(view: DataView, from: number, to: number): bigint {
   const length = to - from;
   if (length === 0) return avalancheOfXxh64(u64(secret, 56) ^ u64(secret, 64));
@@ -46,18 +90,21 @@ function hashTiny(view: DataView, from: number, to: number): bigint {
 /** Mixes an input of 17 to 240 bytes into `sum`, 16 bytes at a time. */
 function sumMedium(view: DataView, from: number, to: number, start: bigint): bigint {
   const length = to - from;
-  const mix = (at: number, secretAt: number): bigint =>
-    foldedProduct(u64(view, at) ^ u64(secret, secretAt), u64(view, at + 8) ^ u64(secret, secretAt + 8));
   let sum = start;
   if (length <= 128) {
     for (let at = 0; 2 * at < length; at += 16)
-      sum += mix(from + at, 2 * at) + mix(to - at - 16, 2 * at + 16);
+      sum += mix(view, from + at, 2 * at) + mix(view, to - at - 16, 2 * at + 16);
     return sum;
   }
-  for (let at = 0; at < 128; at += 16) sum += mix(from + at, at);
+  for (let at = 0; at < 128; at += 16) sum += mix(view, from + at, at);
   sum = avalanche(sum);
-  for (let at = 128; at + 16 <= length; at += 16) sum += mix(from + at, at - 125);
-  return sum + mix(to - 16, 119);
+  for (let at = 128; at + 16 <= length; at += 16) sum += mix(view, from + at, at - 125);
+  return sum + mix(view, to - 16, 119);
+}
+
+/** Mixes 16 bytes of the input with as many of the secret. */
+function mix(view: DataView, at: number, secretAt: number): bigint {
+  return foldedProduct(u64(view, at) ^ u64(secret, secretAt), u64(view, at + 8) ^ u64(secret, secretAt + 8));
 }
 
 /** Accumulates a longer input in eight lanes, in stripes of 64 bytes, and adds the merged lanes to `start`. */
@@ -79,9 +126,13 @@ function addStripes(view: DataView, from: number, to: number): void {
 /** Adds the last stripe, which ends at `to`, and returns the sum of `start` and the merged lanes. */
 function mergeLanes(view: DataView, to: number, start: bigint): bigint {
   addStripe(view, to - 64, 121);
+  return foldLanes(11, start);
+}
+
+function foldLanes(secretAt: number, start: bigint): bigint {
+  const keyed = (i: number): bigint => lanes[i]! ^ u64(secret, secretAt + 8 * i);
   let sum = start;
-  for (let i = 0; i < 8; i += 2)
-    sum += foldedProduct(lanes[i]! ^ u64(secret, 11 + 8 * i), lanes[i + 1]! ^ u64(secret, 19 + 8 * i));
+  for (let i = 0; i < 8; i += 2) sum += foldedProduct(keyed(i), keyed(i + 1));
   return sum;
 }
 

@@ -8,8 +8,8 @@ import { type QueueOptions, type Turn, takeTurn } from "../coordination/queue.ts
 import { type Instance, Service } from "../coordination/service.ts";
 import { KeyWatch, type WatchOptions } from "../coordination/watch.ts";
 import { type HeldLock, withLock } from "../coordination/with-lock.ts";
-import { type JobHandler, Worker, type WorkerOptions } from "../coordination/worker.ts";
 import { KvClientError } from "../errors.ts";
+import { type JobHandler, Worker, type WorkerOptions } from "../jobs/worker.ts";
 import {
   optionsOfConfig,
   optionsOfConsume,

@@ -20,8 +20,13 @@ export class Claim {
     return this.#loss.signal;
   }
 
+  /** Tells the handler to stop. */
+  abort(reason: KvClientError): void {
+    this.#loss.abort(reason);
+  }
+
   lose(reason: string): void {
-    this.#loss.abort(new KvClientError("ABORTED", `${reason}; stop working on the job`));
+    this.abort(new KvClientError("ABORTED", `${reason}; stop working on the job`));
   }
 }
 

@@ -1,5 +1,6 @@
 import { acknowledgeJobIfWritableSource, acknowledgeJobSource } from "../../protocol/job-scripts.ts";
 import { Script } from "../api/script.ts";
+import { entryFunctions, queueFunctions } from "../jobs/queue-scripts.ts";
 
 // The Lua scripts of stream consumers. The group's pending entries list is the only record of who holds an
 // entry, and its delivery count is the number of the attempt. An entry that no worker holds belongs to one of
@@ -73,25 +74,19 @@ if #found > 0 then removeIfEmpty(returned) end
 return entries`);
 
 /** The beginning of the scripts for jobs, whose further keys are the schedule and the dead-letter stream. */
-const worker = `${member}
+const worker = `${member}${entryFunctions}
 local schedule, deadLetters, refused = KEYS[2], KEYS[3], 'kvorum:refused'
-local time = redis.call('TIME')
-local now = time[1] * 1000 + math.floor(time[2] / 1000)
-local function field(entry, name)
-  local fields = entry[2]
-  for i = 1, #fields, 2 do if fields[i] == name then return fields[i + 1] end end
-end
 local function postpone(id, attempts, due)
   if assign(delayed, id, attempts) then redis.call('ZADD', schedule, due, id) end
 end
-local function addDeadLetter(id, payload, attempts, message)
+local function addDeadLetter(id, payload, attempts, ...)
   redis.call('XADD', deadLetters, '*', 'job', id, 'group', group,
-    'payload', payload, 'attempts', attempts, 'error', message)
+    'payload', payload, 'attempts', attempts, 'error', ...)
 end
-local function deadLetter(id, attempts, message)
+local function deadLetter(id, attempts, ...)
   local entry = assign(me, id, attempts)
   if not entry then return end
-  addDeadLetter(id, field(entry, 'payload') or cjson.encode(entry[2]), attempts, message)
+  addDeadLetter(id, field(entry, 'payload') or cjson.encode(entry[2]), attempts, ...)
   redis.call('XACKDEL', stream, group, 'ACKED', 'IDS', 1, id)
 end`;
 
@@ -101,29 +96,54 @@ export type Delivery = readonly [id: string, attempt: number, payload: string | 
 /**
  * Claims jobs in this order: overdue, returned, due and new ones. It moves new jobs with a delay to the
  * schedule, and examines a bounded number of entries, fewer if they are large. The result is the jobs, the
- * milliseconds until it should be executed again, whether more jobs may be overdue, and whether any are refused.
+ * milliseconds until it should be executed again, whether more jobs may be overdue, whether any are refused, and whether
+ * `deleteFinished` may find some.
  *
  * The arguments are the number of jobs wanted, the number of attempts allowed, whether to look for overdue jobs,
  * whether the worker accepts the last attempt of one, and the IDs of the worker's running jobs.
  */
-export const claimJobs: Script<[jobs: Delivery[], waitMs: number, hasOverdue: 0 | 1, hasRefused?: 1]> =
-  new Script(`${worker}
+export const claimJobs: Script<
+  [jobs: Delivery[], waitMs: number, hasOverdue: 0 | 1, hasRefused: 0 | 1, mayHaveFinished: 0 | 1]
+> = new Script(`${worker}
 local wanted, attemptsMax = tonumber(ARGV[4]), tonumber(ARGV[5])
 local seeksOverdue, acceptsLast, running = ARGV[6] == '1', ARGV[7] == '1', argumentSet(8)
 local jobs, budget, hasOverdue = {}, 1000, false
 local function room() return math.max(math.min(wanted - #jobs, budget), 0) end
 local function deliver(entry, attempt)
   budget = budget - 1
-  if not entry then return end
-  local delay = string.match(field(entry, 'delay') or '', '^%d+$')
-  local due = delay and string.match(entry[1], '^%d+') + delay
-  if due and due > now then
-    budget = budget - math.floor(#(field(entry, 'payload') or '') / 4096)
-    return postpone(entry[1], 0, due)
-  end
   jobs[#jobs + 1] = { entry[1], attempt, field(entry, 'payload') or false }
 end
-local function claim(id, attempts) deliver(assign(me, id, attempts + 1), attempts + 1) end
+local function claim(id, attempts)
+  local entry = assign(me, id, attempts + 1)
+  local due = entry and dueTimeOf(entry)
+  if not entry then budget = budget - 1
+  elseif due and due > now then
+    budget = budget - costOf(entry)
+    postpone(id, 0, due)
+  else deliver(entry, attempts + 1) end
+end
+local function handOver(owner, ids)
+  if #ids == 0 then return end
+  for _, option in ipairs({ 'RETRYCOUNT', 0, 'JUSTID' }) do ids[#ids + 1] = option end
+  redis.call('XCLAIM', stream, group, owner, 0, unpack(ids))
+end
+-- Returns whether all entries were delayed.
+local function takeNew(entries)
+  local later, dueTimes, surplus = {}, {}, {}
+  for _, entry in ipairs(entries) do
+    local id, due = entry[1], dueTimeOf(entry)
+    if due and due > now then
+      budget = budget - costOf(entry)
+      later[#later + 1], dueTimes[#dueTimes + 1], dueTimes[#dueTimes + 2] = id, due, id
+    elseif #jobs < wanted then deliver(entry, 1)
+    else surplus[#surplus + 1] = id end
+  end
+  local areAllDelayed = #later == #entries
+  if #later > 0 then redis.call('ZADD', schedule, unpack(dueTimes)) end
+  handOver(delayed, later)
+  handOver(returned, surplus)
+  return areAllDelayed
+end
 local function takeOverFrom(owner)
   for _, pending in ipairs(redis.call('XPENDING', stream, group, 'IDLE', takeOver, '-', '+', math.max(budget, 0), owner)) do
     local id, attempts = pending[1], pending[4]
@@ -153,22 +173,43 @@ for _, id in ipairs(redis.call('ZRANGEBYSCORE', schedule, '-inf', now, 'LIMIT', 
   if attempts then claim(id, attempts) else budget = budget - 1 end
   redis.call('ZREM', schedule, id)
 end
+-- A run of delayed jobs is read in growing batches, so that it hardly delays the jobs after it.
+local batch = 1
 while room() > 0 do
-  local read = redis.call('XREADGROUP', 'GROUP', group, me, 'COUNT', room(), 'STREAMS', stream, '>')
+  local count = math.max(room(), math.min(batch, budget))
+  local read = redis.call('XREADGROUP', 'GROUP', group, me, 'COUNT', count, 'STREAMS', stream, '>')
   if not read or #read[1][2] == 0 then break end
-  for _, entry in ipairs(read[1][2]) do deliver(entry, 1) end
+  batch = takeNew(read[1][2]) and math.min(2 * batch, 32) or 1
 end
+local mayHaveFinished = (seeksOverdue or room() > 0)
+  and (tonumber(redis.pcall('XLEN', stream)) or 0) > redis.call('XPENDING', stream, group)[1]
 local due = room() == 0 and now or redis.call('ZRANGE', schedule, 0, 0, 'WITHSCORES')[2] or math.huge
-return { jobs, math.min(math.max(due - now, 0), takeOver / 2), hasOverdue and 1 or 0, pendingOf(refused, 1)[1] and 1 }`);
+local waitMs = math.min(math.max(due - now, 0), takeOver / 2)
+return { jobs, waitMs, hasOverdue and 1 or 0, #pendingOf(refused, 1), mayHaveFinished and 1 or 0 }`);
+
+/**
+ * Examines a page of the entries after the ID ARGV[4] that all groups have received, and deletes those that none has
+ * pending. Returns the ID after which to continue, or "" at the end, and the number of deleted entries.
+ */
+export const deleteFinished: Script<[cursor: string, deleted: number]> = new Script(`${queueFunctions}
+local stream, ids, deleted, last = KEYS[1], {}, 0, nil
+for _, group in ipairs(groupsOf(stream)) do
+  if not last or isAfter(last, group.lastId) then last = group.lastId end
+end
+local cursor = last and scan(stream, ARGV[4], last, 256, function(entry) ids[#ids + 1] = entry[1] end) or ''
+for _, result in ipairs(#ids > 0 and redis.call('XDELEX', stream, 'ACKED', 'IDS', #ids, unpack(ids)) or {}) do
+  if result == 1 then deleted = deleted + 1 end
+end
+return { cursor, deleted }`);
 
 /**
  * Records a failed attempt, unless another worker has taken the job over. The arguments are the job's ID, the
- * attempt, the milliseconds until the next attempt or -1 for none, and the error.
+ * attempt, the milliseconds until the next attempt or -1 for none, and the result of `describeFailure`.
  */
 export const failJob: Script<unknown> = new Script(`${worker}
 local id, attempt, backoff = ARGV[4], tonumber(ARGV[5]), tonumber(ARGV[6])
 if deliveriesOf(me, id) ~= attempt then return end
-if backoff < 0 then deadLetter(id, attempt, ARGV[7]) else postpone(id, attempt, now + backoff) end`);
+if backoff < 0 then deadLetter(id, attempt, unpack(ARGV, 7)) else postpone(id, attempt, now + backoff) end`);
 
 /** Makes the job ARGV[4] wait until the store accepts writes, and does not count its attempt, ARGV[5]. */
 export const suspendJob: Script<unknown> = new Script(`${worker}
@@ -184,11 +225,11 @@ return #due`);
 
 /**
  * Adds a dead letter for a job whose finishing transaction was executed with an error, unless the job is still
- * pending. The arguments are the job's ID, its payload, the attempt and the error.
+ * pending. The arguments are the job's ID, its payload, the attempt and the result of `describeFailure`.
  */
 export const reportFailedWrite: Script<unknown> = new Script(`#!lua flags=allow-oom${worker}
 local id = ARGV[4]
-if #redis.call('XPENDING', stream, group, id, id, 1) == 0 then addDeadLetter(id, ARGV[5], ARGV[6], ARGV[7]) end`);
+if #redis.call('XPENDING', stream, group, id, id, 1) == 0 then addDeadLetter(id, ARGV[5], ARGV[6], unpack(ARGV, 7)) end`);
 
 export const acknowledgeJob: Script<unknown> = new Script(acknowledgeJobSource);
 export const acknowledgeJobIfWritable: Script<unknown> = new Script(acknowledgeJobIfWritableSource);

@@ -5,7 +5,7 @@ import type { KeyRangeOptions } from "../coordination/listing.ts";
 import type { ConfigOptions } from "../coordination/live-config.ts";
 import type { QueueOptions } from "../coordination/queue.ts";
 import type { WatchOptions } from "../coordination/watch.ts";
-import type { WorkerOptions } from "../coordination/worker.ts";
+import type { WorkerOptions } from "../jobs/worker.ts";
 import type { SubscribeOptions } from "../pubsub/subscription.ts";
 import { common, type NamesOf, options } from "./operation-options.ts";
 import type { OptionNames } from "./option-names.ts";
@@ -16,6 +16,7 @@ const ofConsume: NamesOf<ConsumeOptions> = { count: 0, takeOver: 0, signal: 0, o
 const ofWorker: NamesOf<WorkerOptions> = {
   concurrency: 0,
   backoff: 0,
+  timeout: 0,
   takeOver: 0,
   signal: 0,
   onError: 0,

@@ -67,6 +67,7 @@ import { streamClaimCommands } from "./stream/claims.ts";
 import { streamDeletionCommands } from "./stream/deletions.ts";
 import { streamDeliveryCommands } from "./stream/deliveries.ts";
 import { streamGroupCommands } from "./stream/groups.ts";
+import { idempotencyCommands } from "./stream/idempotency.ts";
 import { streamInfoCommands } from "./stream/info.ts";
 import { streamPendingCommands } from "./stream/pending.ts";
 import { streamRangeCommands } from "./stream/ranges.ts";
@@ -143,6 +144,7 @@ const engineCommands: EngineCommands = {
   ...streamClaimCommands,
   ...streamReleaseCommands,
   ...streamPendingCommands,
+  ...idempotencyCommands,
   ...streamInfoCommands,
   ...jsonCommands,
   ...rangeCommands,

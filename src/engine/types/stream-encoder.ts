@@ -1,34 +1,45 @@
 import { StreamId, streamIdBytes } from "../../base/stream-id.ts";
+import { type IdempotencyState, needsIdempotency, noIdempotency } from "../../rdb/idempotency.ts";
 import type { Output } from "../../rdb/output.ts";
 import { valueTypes } from "../../rdb/value.ts";
 import { type RdbVersion, redis8Version } from "../../rdb/version.ts";
-import { writeId, writeInt64, writeNoIdempotentIds } from "../../rdb/write-stream.ts";
+import { writeId, writeIdempotentId, writeInt64, writeProducer } from "../../rdb/write-stream.ts";
 import { Span } from "../storage/trees/item.ts";
 import { Consumer, never } from "../structures/streams/consumer.ts";
 import { ranksInOrder, readIdInOrder, releasedAt, releasedOf } from "../structures/streams/delivery-order.ts";
 import { Group, pendingOf, readFirstId } from "../structures/streams/group.ts";
+import { countIds, oldestAt, producersOf, readIdempotency } from "../structures/streams/idempotent-ids.ts";
 import { Pending } from "../structures/streams/pending.ts";
 import { readGroups } from "../structures/streams/references.ts";
 import { blocksPart, groupsPart, IdKey } from "../structures/streams/rows.ts";
 import type { Stream } from "../structures/streams/stream.ts";
 
 /** Called before a row is encoded. It may throw to enforce a limit. */
-type RowListener = (kind: "node" | "group" | "pending" | "consumer", bytes: number) => void;
+type RowListener = (kind: "node" | "group" | "pending" | "consumer" | "iid", bytes: number) => void;
 
-/** Encodes a stored stream in RDB format: that of Redis 7.0, or of Redis 8.8 if XNACK has released entries. */
+/** Encodes a stored stream in RDB format: that of Redis 7.0, or of Redis 8.8 for the state of XNACK or XADD IDMP. */
 export class StreamEncoder {
   readonly type: number;
   readonly version: RdbVersion;
   readonly #stream: Stream;
   readonly #wallAheadMs: number;
   readonly #onRow: RowListener;
+  readonly #idempotency: IdempotencyState;
+  /** The lowest entry ID whose idempotent ID has not expired. */
+  readonly #oldest: StreamId;
 
   constructor(stream: Stream, wallAheadMs: number, onRow: RowListener = () => {}) {
     const hasReleased =
       stream.metadata.hasDeliveryOrder &&
       readGroups(stream).some(({ number }) => releasedOf(stream, number) > 0);
-    this.type = hasReleased ? valueTypes.stream5 : valueTypes.stream2;
-    this.version = hasReleased ? redis8Version : 10;
+    const idempotency = readIdempotency(stream);
+    this.#idempotency = idempotency ?? noIdempotency;
+    this.#oldest = oldestAt(this.#idempotency, stream.keyspace.context.now + wallAheadMs);
+    const isRecent =
+      hasReleased ||
+      (idempotency !== undefined && needsIdempotency(idempotency, countIds(stream, this.#oldest).ids));
+    this.type = isRecent ? valueTypes.stream5 : valueTypes.stream2;
+    this.version = isRecent ? redis8Version : 10;
     this.#stream = stream;
     this.#wallAheadMs = wallAheadMs;
     this.#onRow = onRow;
@@ -54,7 +65,24 @@ export class StreamEncoder {
     writeId(out, metadata.deletedId);
     writeInt64(out, metadata.added);
     yield* this.#writeNamed(out, "group", groupsPart, (name) => this.#writeGroup(out, name));
-    if (this.type === valueTypes.stream5) writeNoIdempotentIds(out);
+    if (this.type === valueTypes.stream5) yield* this.#writeIdempotency(out);
+  }
+
+  *#writeIdempotency(out: Output): Iterable<void> {
+    const { seconds, idsMax, added, duplicates } = this.#idempotency;
+    const { producers } = countIds(this.#stream, this.#oldest);
+    for (const number of [seconds, idsMax, producers]) out.length(number);
+    for (const { producer, count, at } of producersOf(this.#stream, this.#oldest)) {
+      this.#onRow("iid", producer.length);
+      writeProducer(out, producer, count);
+      for (let i = 0; i < count; i++) {
+        const id = at(i);
+        this.#onRow("iid", producer.length + id.iid.length);
+        writeIdempotentId(out, id);
+        yield;
+      }
+    }
+    for (const counter of [added, duplicates]) writeInt64(out, counter);
   }
 
   /** Writes the number of groups or consumers in a section of the tree, and then each with its name. */

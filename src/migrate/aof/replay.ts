@@ -15,6 +15,7 @@ import { isTooLarge } from "../pages.ts";
 import type { ImportReport } from "../report.ts";
 import { CommandReader } from "./command-reader.ts";
 import type { ReplayStore } from "./replay-store.ts";
+import { replayStreamCommand } from "./stream-commands.ts";
 import { replayValkeyJson } from "./valkey-json.ts";
 
 /** A progress callback, called after each chunk of a file. It may throw to abort the replay. */
@@ -107,7 +108,7 @@ export class Replay {
     const execute = this.#store.execute.bind(this.#store, db);
     if (this.#isFromValkey && name.startsWith("JSON."))
       return replayValkeyJson(name, words, execute, (reason, key) => this.#report.add(reason, db, key));
-    return execute(name === "XADD" || name === "XTRIM" ? withoutLimit(words) : words);
+    return name === "XADD" || name === "XTRIM" ? replayStreamCommand(words, execute) : execute(words);
   }
 
   /** Executes a RESTORE in several writes, for a value that exceeds the per-command element limit. */
@@ -141,20 +142,6 @@ function changesNoData(name: string): boolean {
 }
 
 const loadLibrary: readonly Buffer[] = ["FUNCTION", "LOAD", "REPLACE"].map((word) => Buffer.from(word));
-
-/**
- * Removes LIMIT from an XADD or XTRIM. Redis logs an approximate trim as an exact one but keeps LIMIT. It
- * ignores that when loading an AOF, but rejects the combination from clients.
- */
-function withoutLimit(words: readonly Buffer[]): readonly Buffer[] {
-  for (let at = 2; at < words.length; at++) {
-    const option = nameOf([words[at]!]);
-    if (option === "LIMIT") return words.toSpliced(at, 2);
-    if (option === "MAXLEN" || option === "MINID") at += /^[=~]$/.test(String(words[at + 1])) ? 2 : 1;
-    else if (!["NOMKSTREAM", "KEEPREF", "DELREF", "ACKED"].includes(option)) break;
-  }
-  return words;
-}
 
 function nameOf([name]: readonly Buffer[]): string {
   return name!.toString("latin1", 0, 64).toUpperCase();

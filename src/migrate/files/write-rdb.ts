@@ -70,6 +70,8 @@ export async function writeRdb(
     omitted.push(
       "the release of stream entries by XNACK, which Valkey lacks: a consumer with an empty name owns them",
     );
+  if (file.streamsWithoutIds > 0)
+    omitted.push(`the idempotent IDs (XADD IDMP) of ${formatKeyCount(file.streamsWithoutIds)}`);
   const since = oldestRelease(server, version, writer.types);
   return { keys: file.keys, since, needsJson: writer.types.has(valueTypes.module), omitted };
 }
@@ -152,6 +154,8 @@ class FileOfKeys {
   keys = 0;
   /** Whether stream entries released by XNACK were assigned to a consumer, because Valkey lacks XNACK. */
   hasAssignedReleased = false;
+  /** The number of streams whose idempotent IDs are omitted, because they are too large for DUMP or the file is for Valkey. */
+  streamsWithoutIds = 0;
   readonly #server: ServerKind;
   readonly #out: DiskFile;
   readonly #writer: RdbWriter;
@@ -192,6 +196,8 @@ class FileOfKeys {
    * delivery time of 0 lets other consumers claim them.
    */
   readonly #adaptStream = (state: StreamState): StreamState => {
+    if (state.lacksIdempotentIds || (this.#server === "valkey" && state.idempotency?.ids.length))
+      this.streamsWithoutIds++;
     if (this.#server === "redis") return state;
     const groups = state.groups.map((group) => {
       if (group.released.length === 0) return group;
@@ -205,7 +211,7 @@ class FileOfKeys {
         consumers: [owner, ...group.consumers.filter((each) => each !== unnamed)],
       };
     });
-    return { ...state, groups };
+    return { ...state, groups, idempotency: undefined };
   };
 
   async end(): Promise<void> {

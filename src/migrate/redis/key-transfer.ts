@@ -13,6 +13,7 @@ import { isModuleDump, readValue } from "../read-value.ts";
 import { hasRoundedNumber } from "../rounding.ts";
 import type { SourceParts } from "../source.ts";
 import { Spool } from "../spool.ts";
+import { dumpIfIdempotent } from "../stream-pages.ts";
 import { CollectionPatcher } from "./collection-patcher.ts";
 import type { SourceLeases } from "./leased-keys.ts";
 
@@ -292,7 +293,8 @@ export class KeyTransfer {
       done: (reason) => (problem = reason),
     });
     try {
-      await readValue(dump, source, key, writer, () => inFlight.waitForCapacity());
+      const payload = isTooLarge(dump) ? await dumpIfIdempotent(source, key) : undefined;
+      await readValue(payload ?? dump, source, key, writer, () => inFlight.waitForCapacity());
     } catch (error) {
       problem = problemOf(error);
     }
@@ -385,7 +387,7 @@ function shared<T>(items: AsyncGenerator<T, void, undefined>): AsyncIterable<T> 
 }
 
 /**
- * Whether RESTORE could silently drop a stream's idempotent IDs (XADD IDMP), or round a number in a document.
+ * Whether RESTORE could silently drop a stream's idempotent IDs, as it does before engine version 11, or round a number in a document.
  * Such a payload is decoded here in order to report the loss.
  */
 function mayLoseData(dump: Buffer): boolean {

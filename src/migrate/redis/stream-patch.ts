@@ -19,7 +19,7 @@ export async function patchStream(
   wanted: Sequence,
 ): Promise<number | undefined> {
   const { state, ids, items } = wanted;
-  if (state === undefined || state.hasIdempotentIds) return undefined;
+  if (state === undefined || state.lacksIdempotentIds) return undefined;
   const deletions: Words[] = [];
   let shared = 0;
   for (const [i, id] of old.ids.entries()) {

@@ -1,6 +1,8 @@
+import { channel } from "node:diagnostics_channel";
 import { inspect } from "node:util";
 import { type ErrorCode, KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
+import { timeJumpChannel } from "../../base/time-jumps.ts";
 import { systemClock, yieldToEventLoop } from "../../platform/clock.ts";
 import { ReplyError } from "../../protocol/reply.ts";
 import { call, catchUp } from "../../replica/caller.ts";
@@ -20,6 +22,7 @@ export async function advanceTime(run: NodeRun, ms: number): Promise<void> {
     await yieldToEventLoop(systemClock);
     hasExpired = await submit(run, 0);
   }
+  channel(timeJumpChannel).publish({ ms });
 }
 
 /** Executes KVORUM ADVANCE. Returns whether anything that has expired awaits removal. */

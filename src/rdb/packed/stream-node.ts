@@ -1,4 +1,5 @@
 import type { StreamId } from "../../base/stream-id.ts";
+import type { StreamEntry } from "../value.ts";
 import type { ListpackWriter } from "./write-listpack.ts";
 
 /**
@@ -54,6 +55,27 @@ export function writeNode(into: ListpackWriter, entry: NewEntry): void {
   writeHead(into, entry, 1);
   writeEntry(into, entry, entry.id, true);
   into.finish();
+}
+
+/** Writes a complete stream node with one or more entries. */
+export function writeEntries(into: ListpackWriter, entries: readonly StreamEntry[]): void {
+  const first = entries[0]!;
+  const newEntryOf = ({ id, texts }: StreamEntry): NewEntry => ({
+    id,
+    texts: textsOf(texts),
+    first: 0,
+    fields: texts.length / 2,
+  });
+  writeHead(into, newEntryOf(first), entries.length);
+  for (const entry of entries) writeEntry(into, newEntryOf(entry), first.id, haveSameFields(entry, first));
+  into.finish();
+}
+
+function haveSameFields({ texts }: StreamEntry, other: StreamEntry): boolean {
+  return (
+    texts.length === other.texts.length &&
+    texts.every((text, i) => i % 2 === 1 || text.equals(other.texts[i]!))
+  );
 }
 
 /** Writes the header of a node with `entries` entries, including the field names of the first one. */

@@ -85,6 +85,14 @@ export class CompatibilitySettings {
     "sparseSketchBytes",
     "size of a sparse HyperLogLog",
   );
+  readonly streamIdmpSeconds: Definition<number> = encodingSize(
+    "streamIdmpSeconds",
+    "seconds for which a stream keeps an ID of XADD IDMP, unless XCFGSET changes it",
+  );
+  readonly streamIdmpIds: Definition<number> = encodingSize(
+    "streamIdmpIds",
+    "IDs of XADD IDMP for each producer, unless XCFGSET changes it",
+  );
 }
 
 /** The type of Redis' `save` parameter (the snapshot schedule). Only the empty value is accepted. */
@@ -149,7 +157,7 @@ function ignored<T>(name: string, type: SettingType<T>, value: string): Definiti
 
 /** Defines a size that can be lowered for the whole cluster. */
 function encodingSize(key: keyof EncodingSizes, subject: string): Definition<number> {
-  const { name, min, max } = encodingSizeSettings[key];
+  const { name, min, max, initial = max } = encodingSizeSettings[key];
   const expected = `between ${min} and ${max}`;
   const parse: SettingType<number>["parse"] = (text, syntax) => {
     const size = types.bytes.parse(text, syntax);
@@ -158,5 +166,5 @@ function encodingSize(key: keyof EncodingSizes, subject: string): Definition<num
       : new Invalid(`argument must be ${expected} inclusive`);
   };
   const help = `maximum ${subject}, ${expected}`;
-  return { name, type: { expected, parse }, default: String(max), scope: "cluster", help };
+  return { name, type: { expected, parse }, default: String(initial), scope: "cluster", help };
 }

@@ -135,7 +135,7 @@ export const redisRules: Rules = [
   [
     `hz dynamic-hz activerehashing activedefrag active-* jemalloc-* lazyfree-* lazyexpire-* io-threads* min-io-threads-*
     events-per-io-thread prefetch-* lookahead min-string-size-* list-compress-depth list-max-ziplist-entries
-    list-max-ziplist-value maxmemory-eviction-tenacity array-* stream-idmp-* locale-collate hash-seed dict-resizing
+    list-max-ziplist-value maxmemory-eviction-tenacity array-* locale-collate hash-seed dict-resizing
     key-memory-histograms enable-protected-configs enable-debug-assert debug-context extended-redis-compatibility
     lua-replicate-commands watchdog-period use-exit-on-panic gopher-enabled`,
     internals,

@@ -1,4 +1,5 @@
 import { StreamId } from "../../../base/stream-id.ts";
+import type { Idempotency } from "../../../rdb/idempotency.ts";
 import type { RdbInput } from "../../../rdb/input.ts";
 import type { Output } from "../../../rdb/output.ts";
 import { readStream } from "../../../rdb/read-stream.ts";
@@ -19,10 +20,17 @@ import { Consumer, never } from "../../structures/streams/consumer.ts";
 import { addEntry } from "../../structures/streams/entries.ts";
 import { EntryWalk } from "../../structures/streams/entry-walk.ts";
 import { entriesUpTo, Group, readFirstId } from "../../structures/streams/group.ts";
+import {
+  oldestAt,
+  readIdempotency,
+  removeAllIds,
+  writeIdempotency,
+} from "../../structures/streams/idempotent-ids.ts";
 import { Pending } from "../../structures/streams/pending.ts";
 import { Stream } from "../../structures/streams/stream.ts";
 import { StreamEncoder } from "../../types/stream-encoder.ts";
 import { noSuchKey, wrongType } from "../shared/errors.ts";
+import { restoreId } from "../stream/idempotency.ts";
 import { undeliveredName } from "../stream/undelivered.ts";
 import { checkElementBytes, tooLarge } from "./dumped-value.ts";
 import { GatheredEntries } from "./gathered-entries.ts";
@@ -37,7 +45,7 @@ const text = new EntryText();
 
 /**
  * Writes the RDB type and the value of the stream at the first key. Returns the RDB version needed: that of
- * Redis 7.0, or of Redis 8.8 if XNACK has released entries. Throws KvorumError if it is too large.
+ * Redis 7.0, or of Redis 8.8 for the state of XNACK or XADD IDMP. Throws KvorumError if it is too large.
  */
 export function writeStream(x: Execution, out: Output): RdbVersion {
   const size = new StreamSize(x);
@@ -183,5 +191,14 @@ function addTo(x: Execution, from: StreamValue): void {
       x.work += stepsPerOrderedDelivery;
     }
   }
+  if (from.idempotency !== undefined) addIdempotency(x, from.idempotency);
   stream.save();
+}
+
+function addIdempotency(x: Execution, from: Idempotency): void {
+  const before = readIdempotency(stream);
+  if (before !== undefined && before.idsMax > from.idsMax) removeAllIds(stream);
+  writeIdempotency(stream, from);
+  const oldest = oldestAt(from, x.now + x.state.wallAheadMs);
+  for (const id of from.ids) if (id.entryId.compare(oldest) >= 0) restoreId(x, stream, id, from);
 }

@@ -10,6 +10,7 @@ import { checkElementBytes, countDecoding, DumpSize, tooLarge } from "./dumped-v
  */
 export class StreamSize implements StreamLimits {
   readonly fieldsMax: number;
+  readonly skipsIdempotency: boolean;
   readonly #x: Execution;
   readonly #size = new DumpSize();
   /**
@@ -26,6 +27,7 @@ export class StreamSize implements StreamLimits {
   constructor(x: Execution) {
     this.#x = x;
     this.#size.begins(x);
+    this.skipsIdempotency = !x.state.rules.idempotentEntries;
     this.#countsAll = x.state.rules.generalLimits;
     this.fieldsMax = Math.min(x.state.limits.dumpElementsMax, x.state.limits.dumpGroupRowsMax / 2);
   }

@@ -1,4 +1,5 @@
 import { StreamId } from "../../../base/stream-id.ts";
+import type { Arguments } from "../../../protocol/arguments.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { type References, references, type Trim } from "../../structures/streams/trim.ts";
 import { readInteger } from "../shared/arguments.ts";
@@ -62,6 +63,30 @@ export interface AddOptions {
   open: "id" | "sequence" | "nothing";
   /** Whether NOMKSTREAM was given, so that a missing stream is not created. */
   mustExist: boolean;
+  /** The index of the producer in IDMP or IDMPAUTO; 0 without these options. */
+  producerAt: number;
+  /** Whether the idempotent ID is derived from the fields (IDMPAUTO). Otherwise it follows the producer. */
+  isIidDerived: boolean;
+}
+
+/** Whether XADD has the option IDMP or IDMPAUTO. */
+export function hasIdempotencyOption(args: Arguments): boolean {
+  for (let i = 2; i < args.count; i++) {
+    if (isIdempotencyOption(args, i)) return true;
+    if (args.is(i, "limit")) i++;
+    else if (args.is(i, "maxlen") || args.is(i, "minid")) i += hasMark(args, i) ? 2 : 1;
+    else if (!args.is(i, "nomkstream") && !references.some((word) => args.is(i, word))) return false;
+  }
+  return false;
+}
+
+function isIdempotencyOption(args: Arguments, i: number): boolean {
+  return (args.is(i, "idmp") && i + 2 < args.count) || (args.is(i, "idmpauto") && i + 1 < args.count);
+}
+
+/** Whether the MAXLEN or MINID at `index` is followed by `~` or `=`. */
+function hasMark(args: Arguments, index: number): boolean {
+  return index + 2 < args.count && (args.is(index + 1, "~") || args.is(index + 1, "="));
 }
 
 /** Reads the options of XTRIM. Replies with an error and returns false on invalid input. */
@@ -73,6 +98,7 @@ export function readTrim(x: Execution, trim: Trim): boolean {
 export function readAddOptions(x: Execution, trim: Trim, addition: AddOptions): number {
   addition.open = "nothing";
   addition.mustExist = false;
+  addition.producerAt = 0;
   return readOptions(x, trim, addition);
 }
 
@@ -112,10 +138,36 @@ function readOptions(x: Execution, trim: Trim, addition: AddOptions | undefined)
       hasLimit = true;
     } else if (addition === undefined) return refuse(x, "syntax error");
     else if (args.is(i, "nomkstream")) addition.mustExist = true;
-    else if (readNewId(x, i, addition)) break;
-    else return 0;
+    else {
+      const end = readProducerOrId(x, i, addition);
+      if (end === 0) return 0;
+      if (end === i) break;
+      i = end;
+    }
   }
   return checkTrim(x, trim, hasLimit, addition !== undefined) ? i + 1 : 0;
+}
+
+/**
+ * Reads IDMP or IDMPAUTO, or else the ID of the new entry. Returns the index of the last argument that it has read, or 0
+ * after replying with an error.
+ */
+function readProducerOrId(x: Execution, index: number, addition: AddOptions): number {
+  const { args } = x;
+  if (!x.state.rules.idempotentEntries || !isIdempotencyOption(args, index)) {
+    if (!readNewId(x, index, addition)) return 0;
+    if (addition.producerAt === 0) return index;
+    return refuse(x, "syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs");
+  }
+  if (addition.producerAt !== 0) return refuse(x, "syntax error, IDMP/IDMPAUTO specified multiple times");
+  const isDerived = args.is(index, "idmpauto");
+  if (args.lengthOf(index + 1) === 0)
+    return refuse(x, `syntax error, ${isDerived ? "IDMPAUTO" : "IDMP"} requires a non-empty producer ID`);
+  if (!isDerived && args.lengthOf(index + 2) === 0)
+    return refuse(x, "syntax error, IDMP requires a non-empty idempotent ID");
+  addition.producerAt = index + 1;
+  addition.isIidDerived = isDerived;
+  return index + (isDerived ? 1 : 2);
 }
 
 /**
@@ -126,7 +178,7 @@ function readBound(x: Execution, index: number, trim: Trim): number {
   const { args } = x;
   if (trim.by !== "nothing")
     return refuse(x, "syntax error, MAXLEN and MINID options at the same time are not compatible");
-  const isMark = index + 2 < args.count && (args.is(index + 1, "~") || args.is(index + 1, "="));
+  const isMark = hasMark(args, index);
   const at = index + (isMark ? 2 : 1);
   trim.isApproximate = isMark && args.is(index + 1, "~");
   if (args.is(index, "minid")) {

@@ -19,6 +19,7 @@ import { noSuchKey } from "../shared/errors.ts";
 import { openToReadStream } from "../shared/lookup.ts";
 import { replyInteger, replySpan } from "../shared/reply.ts";
 import { noGroupOf, refuseSyntax } from "./groups.ts";
+import { idempotencyFields } from "./idempotency.ts";
 import { replyOwner } from "./pending.ts";
 import { replyEntry, replyId } from "./reply.ts";
 
@@ -142,7 +143,8 @@ function info(x: Execution): void {
   const blocks = rowsOf(blocksPart);
   const start = out.length;
   listed = 0;
-  out.map(maxCount === undefined ? 10 : 9);
+  const idempotency = idempotencyFields(x, lookupCursor);
+  out.map((maxCount === undefined ? 10 : 9) + idempotency.length);
   out.bulkText("length");
   out.integer(length);
   out.bulkText("radix-tree-keys");
@@ -157,6 +159,10 @@ function info(x: Execution): void {
   replyInteger(x, added);
   out.bulkText("recorded-first-entry-id");
   replyId(out, firstId);
+  for (const [name, value] of idempotency) {
+    out.bulkText(name);
+    out.integer(value);
+  }
   if (maxCount === undefined) replyEnds(x);
   else replyAll(x, maxCount);
   const { streamListingMax } = x.state.limits;

@@ -6,18 +6,34 @@ import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { addEntry, deleteEntry } from "../../structures/streams/entries.ts";
 import { EntryWalk } from "../../structures/streams/entry-walk.ts";
+import { insertEntry } from "../../structures/streams/insertion.ts";
 import { canFinishTrim, trimByReferences } from "../../structures/streams/references.ts";
 import { Stream } from "../../structures/streams/stream.ts";
 import { Trim, trimStream } from "../../structures/streams/trim.ts";
 import { readInteger } from "../shared/arguments.ts";
-import { wrongArity } from "../shared/errors.ts";
+import { noSuchKey, wrongArity } from "../shared/errors.ts";
 import { openToReadStream, openToWrite } from "../shared/lookup.ts";
-import { type AddOptions, readAddOptions, readId, readIds, readTrim } from "./arguments.ts";
+import {
+  type AddOptions,
+  hasIdempotencyOption,
+  readAddOptions,
+  readId,
+  readIds,
+  readTrim,
+} from "./arguments.ts";
+import { freeExpiredIds, nameOfEntry, recordName, repliesToDuplicate } from "./idempotency.ts";
 import { replyId } from "./reply.ts";
 
 /** Commands that change a stream, and XLEN. Those for consumer groups are in groups.ts. */
 export const streamCommands: EngineCommands = {
-  xadd: { run: xadd, since: 7, allocates: "elements", event: ["stream", "xadd"] },
+  xadd: {
+    run: xadd,
+    since: 7,
+    newArguments: { since: 11, areIn: hasIdempotencyOption },
+    allocates: "elements",
+    event: ["stream", "xadd"],
+  },
+  xinsert: { run: xinsert, since: 11, allocates: "elements", event: ["stream", "xadd"] },
   xlen: { run: xlen, since: 7, allocates: "none", event: "none" },
   xdel: { run: xdel, since: 7, allocates: "elements", event: ["stream", "xdel"] },
   xtrim: { run: xtrim, since: 7, allocates: "result", event: ["stream", "xtrim"] },
@@ -27,7 +43,13 @@ export const streamCommands: EngineCommands = {
 const stream = new Stream();
 const walk = new EntryWalk();
 const trim = new Trim();
-const addition: AddOptions = { id: new StreamId(), open: "id", mustExist: false };
+const addition: AddOptions = {
+  id: new StreamId(),
+  open: "id",
+  mustExist: false,
+  producerAt: 0,
+  isIidDerived: false,
+};
 const greatest = new StreamId().fill(-1);
 
 function xadd(x: Execution): void {
@@ -49,10 +71,36 @@ function xadd(x: Execution): void {
     out.null();
     return;
   }
+  const name = addition.producerAt === 0 ? undefined : nameOfEntry(x, addition, first);
+  if (name !== undefined && repliesToDuplicate(x, stream, name)) return;
   if (!chooseId(x) || refusesTrim(x, 1)) return;
   addEntry(stream, { id, texts: args, first, fields: texts / 2 }, x.state.settings.encodingSizes);
+  freeExpiredIds(x, stream);
+  if (name !== undefined) recordName(x, stream, name, id);
   if (applyTrim(x) > 0 && x.state.changes.isHeard) x.state.changes.also("xtrim");
   replyId(out, id);
+}
+
+/** XINSERT key id field value [field value ...]: replies 0 if the stream has an entry with that ID. */
+function xinsert(x: Execution): void {
+  const id = new StreamId();
+  if (x.args.count % 2 === 0) wrongArity(x);
+  else if (!readId(x, 2, id) || !openToWrite(x, stream)) return;
+  else if (!stream.exists) x.out.error(noSuchKey);
+  else if (id.isZero) x.out.error("ERR The ID specified in XINSERT must be greater than 0-0");
+  else insert(x, id);
+}
+
+function insert(x: Execution, id: StreamId): void {
+  const { args } = x;
+  const exists = walk.find(stream, id);
+  const texts = Array.from({ length: args.count - 3 }, (_, i) =>
+    args.bytes.subarray(args.start[3 + i]!, args.end[3 + i]!),
+  );
+  if (id.compare(stream.metadata.lastId) > 0)
+    addEntry(stream, { id, texts: args, first: 3, fields: texts.length / 2 }, x.state.settings.encodingSizes);
+  else if (!exists) x.work += (insertEntry(stream, { id, texts }) + texts.length) * 4 * stepsPerChange;
+  x.out.integer(exists ? 0 : 1);
 }
 
 /**
@@ -135,7 +183,10 @@ function xdel(x: Execution): void {
 }
 
 function xtrim(x: Execution): void {
-  if (readTrim(x, trim) && openToWrite(x, stream) && !refusesTrim(x, 0)) x.out.integer(applyTrim(x));
+  if (!readTrim(x, trim) || !openToWrite(x, stream) || refusesTrim(x, 0)) return;
+  const removed = applyTrim(x);
+  if (removed > 0) freeExpiredIds(x, stream);
+  x.out.integer(removed);
 }
 
 /** The arguments of XSETID. */

@@ -7,6 +7,7 @@ import { Span } from "../../storage/trees/item.ts";
  * internal number from 1 up, which rows use instead of its name to stay short. The row types:
  *
  *     number       key             value
+ *     −2^31        …               the state of XADD IDMP (idempotent-ids.ts)
  *     1 − 2^31     group           ID of the next pending entry to add to the delivery order (backfill.ts)
  *     1 − 2^31     group, time, ID (empty): a pending entry, in delivery order (delivery-order.ts)
  *     −group       consumer name   consumer number, seen and active times (consumer.ts)
@@ -22,6 +23,7 @@ import { Span } from "../../storage/trees/item.ts";
  */
 export const blocksPart: number = 2 ** 31 - 1;
 export const deliveryOrderPart: number = -blocksPart;
+export const idempotencyPart: number = deliveryOrderPart - 1;
 export const groupsPart = 0;
 /** Maximum internal number of a group or consumer. After it, freed numbers are reused. */
 export const numberMax: number = blocksPart - 1;

@@ -5,6 +5,7 @@ import { slotBytes } from "../../storage/memory/size-classes.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { Block } from "./block.ts";
 import { Group, readFirstId } from "./group.ts";
+import { idempotencyKeyBytes } from "./idempotent-ids.ts";
 import { blocksPart } from "./rows.ts";
 import { Stream } from "./stream.ts";
 
@@ -17,7 +18,8 @@ export function rowBytesOf(keyspace: Keyspace, handle: number, samples: number =
   const { tree } = stream;
   const others = stream.rowsBefore(blocksPart);
   const blocks = tree.count - others;
-  if (blocks === 0) return others * bytesPerRow;
+  const otherBytes = others * bytesPerRow + idempotencyKeyBytes(stream);
+  if (blocks === 0) return otherBytes;
   const sampled = Math.min(blocks - 1, samples);
   let bytes = 0;
   let isShortened = false;
@@ -37,7 +39,7 @@ export function rowBytesOf(keyspace: Keyspace, handle: number, samples: number =
   }
   const full = sampled === 0 ? 0 : Math.round((bytes / sampled) * (blocks - 1));
   stream.lastBlock();
-  return full + blockBytes() + others * bytesPerRow;
+  return full + blockBytes() + otherBytes;
 }
 
 /**

@@ -1,9 +1,9 @@
 import type { Key } from "../api/commands.ts";
+import { type GroupMember, pollMs } from "../coordination/group-member.ts";
+import { resumeJobs, suspendJob } from "../coordination/group-scripts.ts";
+import { isRetryable, lacksSpace } from "../coordination/interruptions.ts";
+import type { Coordinator } from "../coordination/keys.ts";
 import type { KvClientError } from "../errors.ts";
-import { type GroupMember, pollMs } from "./group-member.ts";
-import { resumeJobs, suspendJob } from "./group-scripts.ts";
-import { isRetryable, lacksSpace } from "./interruptions.ts";
-import type { Coordinator } from "./keys.ts";
 
 /** The longest wait of a job that keeps being refused. */
 const waitMsMax = 300_000;

@@ -6,10 +6,10 @@ import { prefixed } from "../api/prefix.ts";
 import type { Runner } from "../api/runner.ts";
 import { siblingSuffix } from "../api/sibling-key.ts";
 import type { Transaction } from "../api/transaction.ts";
+import { acknowledgeJob, acknowledgeJobIfWritable } from "../coordination/group-scripts.ts";
+import { isFailedCommand } from "../coordination/interruptions.ts";
+import type { Coordinator } from "../coordination/keys.ts";
 import { transactionError } from "../operations/failed-call.ts";
-import { acknowledgeJob, acknowledgeJobIfWritable } from "./group-scripts.ts";
-import { isFailedCommand } from "./interruptions.ts";
-import type { Coordinator } from "./keys.ts";
 
 /** Adds the application's commands to the transaction that finishes a job. */
 export type JobWrites<R extends readonly unknown[]> = (tx: Transaction) => Transaction<R>;
@@ -26,14 +26,14 @@ export interface Job<T> {
   readonly payload: T;
   /** The number of this attempt, starting at 1. */
   readonly attempt: number;
-  /** Aborted if this worker loses its claim, so that another worker may be running the job. */
+  /** Aborted after `timeout`, and if this worker loses its claim, so that another worker may be running the job. */
   readonly signal: AbortSignal;
   /**
    * Finishes the job and executes `writes` in the same transaction:
    *
    *     const { held } = await job.done((tx) => tx.increment("sent"));
    *
-   * Only the first worker that finishes a job executes its writes. For any other, `held` is false and nothing
+   * Only the first worker that finishes a job executes its writes. For any other, and after `timeout`, `held` is false and nothing
    * is applied. While the store is unavailable or too full, it waits until the worker is stopped. Otherwise it rejects
    * like `Transaction.commit`. If one command fails and the others are executed, the job cannot be retried, and
    * becomes a dead letter.

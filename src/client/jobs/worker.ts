@@ -1,18 +1,28 @@
-import { inspect } from "node:util";
-import { isNativeError } from "node:util/types";
+import { subscribe, unsubscribe } from "node:diagnostics_channel";
+import { timeJumpChannel } from "../../base/time-jumps.ts";
 import type { Key } from "../api/commands.ts";
 import type { Decision } from "../api/conditional.ts";
-import { deadLetterKey } from "../api/job-stream.ts";
+import { emitWarning } from "../api/events.ts";
+import { deadLetterKey, scheduleKey } from "../api/job-stream.ts";
 import { parseJson } from "../api/json-text.ts";
-import { siblingKey } from "../api/sibling-key.ts";
-import type { KvClientError } from "../errors.ts";
+import type { StreamEntry } from "../api/stream.ts";
+import type { Claim } from "../coordination/claims.ts";
+import { GroupMember, type MemberOptions, pollMs } from "../coordination/group-member.ts";
+import {
+  claimJobs,
+  type Delivery,
+  failJob,
+  renew,
+  reportFailedWrite,
+} from "../coordination/group-scripts.ts";
+import { isFailedCommand, isRetryable } from "../coordination/interruptions.ts";
+import { type Coordinator, either } from "../coordination/keys.ts";
+import { KvClientError } from "../errors.ts";
 import { wrongOption } from "../options/option-names.ts";
-import type { Claim } from "./claims.ts";
-import { GroupMember, type MemberOptions, pollMs } from "./group-member.ts";
-import { claimJobs, type Delivery, failJob, renew, reportFailedWrite } from "./group-scripts.ts";
-import { isFailedCommand, isRetryable } from "./interruptions.ts";
+import { describeFailure } from "./failure.ts";
 import { type Job, JobFinisher, type JobWrites } from "./job.ts";
-import { type Coordinator, either } from "./keys.ts";
+import { Maintenance } from "./maintenance.ts";
+import { invalidPayload } from "./queue-scripts.ts";
 import { RefusedJobs } from "./refused-jobs.ts";
 
 /** Processes one job. Returning finishes the job, and throwing fails the attempt. */
@@ -31,7 +41,12 @@ export interface WorkerOptions<T = unknown> extends MemberOptions {
    * Defaults to `[1_000, 5_000, 30_000, 120_000, 600_000]`, which allows six attempts.
    */
   readonly backoff?: readonly number[];
-  /** Called with the error of each failed attempt, for logging. */
+  /**
+   * The milliseconds that one attempt may take. Then `job.signal` is aborted, the attempt fails with TIMEOUT, and the
+   * worker continues without waiting for the handler. Defaults to 0, for no limit.
+   */
+  readonly timeout?: number;
+  /** Called with the error of each failed attempt, for logging. If it throws, that is a process warning. */
   readonly onError?: (error: unknown, job: Job<T>) => void;
 }
 
@@ -39,6 +54,9 @@ const defaultBackoff: readonly number[] = [1_000, 5_000, 30_000, 120_000, 600_00
 
 /** A worker takes new jobs until at least this many in succession were refused, because others may free memory. */
 const refusalsMin = 10;
+
+/** By how much a blocked read can time out early because of the granularity of the cluster's clock. */
+const earlyMsMax = 50;
 
 /**
  * Passes the jobs of a stream to a handler. See `KvClient.consume`. It fetches only as many jobs as it can start
@@ -49,12 +67,14 @@ export class Worker<T> {
   readonly #member: GroupMember;
   readonly #finisher: JobFinisher;
   readonly #refused: RefusedJobs;
+  readonly #maintenance: Maintenance;
   /** The group's schedule and the dead-letter stream. */
   readonly #keys: readonly Key[];
   readonly #handler: JobHandler<T>;
   readonly #onError: WorkerOptions<T>["onError"];
   readonly #concurrency: number;
   readonly #backoff: readonly number[];
+  readonly #timeoutMs: number;
   /** Aborted with the first error that the worker cannot continue after. */
   readonly #failure = new AbortController();
   readonly #stop: AbortSignal;
@@ -74,22 +94,34 @@ export class Worker<T> {
     handler: JobHandler<T>,
     options: WorkerOptions<T>,
   ) {
-    const { concurrency = 1, backoff = defaultBackoff, takeOver = 60_000, signal, onError } = options;
+    const {
+      concurrency = 1,
+      backoff = defaultBackoff,
+      takeOver = 60_000,
+      timeout = 0,
+      signal,
+      onError,
+    } = options;
     for (const [name, value] of Object.entries({ concurrency, takeOver }))
       if (!Number.isSafeInteger(value) || value < 1) throw wrongOption(name, "a positive integer", value);
     if (!Array.isArray(backoff) || !backoff.every((ms) => Number.isFinite(ms) && ms >= 0))
       throw wrongOption("backoff", "an array of milliseconds such as [1000, 5000]", backoff);
+    if (typeof timeout !== "number" || !(timeout >= 0))
+      throw wrongOption("timeout", "a number of milliseconds, or 0 for no limit", timeout);
     const stop = either(signal, this.#failure.signal);
     this.#client = client;
     this.#stop = stop;
     this.#member = new GroupMember(client, stream, group, { ...options, signal: stop });
     this.#finisher = new JobFinisher(client, stream, group);
-    this.#keys = [siblingKey(this.#member.stream, `delayed:${group}`), deadLetterKey(this.#member.stream)];
+    this.#keys = [scheduleKey(this.#member.stream, group), deadLetterKey(this.#member.stream)];
     this.#refused = new RefusedJobs(client, this.#member, this.#keys);
+    this.#maintenance = new Maintenance(client, this.#member);
     this.#handler = handler;
     this.#onError = onError;
     this.#concurrency = concurrency;
     this.#backoff = [...backoff];
+    // A timer cannot wait for more than 24 days.
+    this.#timeoutMs = timeout < 2 ** 31 ? timeout : 0;
   }
 
   /** Processes jobs until the worker is stopped, and then waits for the running ones. */
@@ -97,6 +129,7 @@ export class Worker<T> {
     const member = this.#member;
     const ended = new AbortController();
     member.join();
+    subscribe(timeJumpChannel, this.#onTimeJump);
     void member.claims.renewUntil(either(this.#client.signal, ended.signal), (ids, timeout) =>
       member.evaluate(renew, [], ids, { timeout }),
     );
@@ -110,6 +143,7 @@ export class Worker<T> {
           });
       }
     } finally {
+      unsubscribe(timeJumpChannel, this.#onTimeJump);
       await Promise.all(this.#attempts);
       ended.abort();
       await member.leave();
@@ -126,13 +160,37 @@ export class Worker<T> {
       return [];
     }
     if (this.#client.monotonicMs() >= this.#nextPollMs) return this.#poll(wanted);
-    const entries = await this.#member.read<{ payload?: string; delay?: string }>(wanted, this.#nextPollMs);
+    const entries = await this.#read(wanted);
     if (entries.every(({ fields }) => fields.delay === undefined))
       return entries.map(({ id, fields }) => [id, 1, fields.payload ?? null]);
     // Only the cluster knows whether a job with a delay is due.
     await this.#member.release();
     return this.#poll(wanted);
   }
+
+  /** Waits for new entries until the next poll. */
+  async #read(wanted: number): Promise<readonly StreamEntry<{ payload?: string; delay?: string }>[]> {
+    const untilMs = this.#nextPollMs;
+    try {
+      const entries = await this.#member.read<{ payload?: string; delay?: string }>(wanted, untilMs);
+      // A read times out early if the cluster's clock has jumped.
+      if (entries.length === 0 && this.#client.monotonicMs() < untilMs - earlyMsMax) this.#pollNow();
+      return entries;
+    } catch (error) {
+      if ((error as KvClientError).code === "ABORTED" && !this.#member.isStopped) return [];
+      throw error;
+    }
+  }
+
+  #pollNow(): void {
+    this.#nextPollMs = 0;
+    this.#nextScanMs = 0;
+  }
+
+  readonly #onTimeJump = (): void => {
+    this.#pollNow();
+    this.#member.cancelRead();
+  };
 
   async #poll(wanted: number): Promise<readonly Delivery[]> {
     const member = this.#member;
@@ -145,10 +203,17 @@ export class Worker<T> {
     const acceptsLast = ![...this.#running].some(([, attempt]) => attempt >= attemptsMax);
     const args = [wanted, attemptsMax, Number(seeksOverdue), Number(acceptsLast), ...member.claims.running];
     this.#nextPollMs = this.#client.monotonicMs() + pollMs;
-    const [jobs, waitMs, hasOverdue, hasRefused] = await member.evaluate(claimJobs, this.#keys, args);
+    if (seeksOverdue) this.#nextScanMs = this.#client.monotonicMs() + member.takeOverMs / 2;
+    const [jobs, waitMs, hasOverdue, hasRefused, mayHaveFinished] = await member
+      .evaluate(claimJobs, this.#keys, args)
+      .catch((error: unknown) => {
+        if (seeksOverdue) this.#nextScanMs = 0;
+        throw error;
+      });
     this.#refused.update(hasRefused === 1);
+    this.#maintenance.afterPoll(mayHaveFinished === 1);
     this.#pollWithin(waitMs);
-    if (seeksOverdue && !hasOverdue) this.#nextScanMs = this.#client.monotonicMs() + member.takeOverMs / 2;
+    if (seeksOverdue && hasOverdue) this.#nextScanMs = 0;
     return jobs;
   }
 
@@ -185,8 +250,9 @@ export class Worker<T> {
   async #attempt(delivery: Delivery, claim: Claim, isRepeated = false): Promise<void> {
     const [id, attempt, text] = delivery;
     const payload = payloadOf(text) as T | undefined;
-    if (payload === undefined) return this.#fail(claim, attempt, undefined, invalidPayload);
+    if (payload === undefined) return this.#fail(claim, attempt, undefined, [invalidPayload]);
     let finishing: Promise<unknown> | undefined;
+    let hasTimedOut = false;
     const job: Job<T> = {
       id,
       payload,
@@ -195,6 +261,7 @@ export class Worker<T> {
         return claim.signal;
       },
       done: (writes) => {
+        if (hasTimedOut) return Promise.resolve({ held: false, results: [] });
         const decision = this.#finish(delivery, claim, writes);
         finishing = decision;
         // An error is handled after the handler, which need not await the result.
@@ -203,7 +270,18 @@ export class Worker<T> {
       },
     };
     try {
-      await this.#handler(job);
+      if (this.#timeoutMs === 0) await this.#handler(job);
+      else if (await this.#exceedsTimeout(job)) {
+        hasTimedOut = true;
+        const error = new KvClientError(
+          "TIMEOUT",
+          `the attempt exceeded the timeout of ${this.#timeoutMs} ms`,
+          "maybe",
+        );
+        claim.abort(error);
+        // If the handler has already called `done`, the outcome is that of `done`.
+        if (finishing === undefined) throw error;
+      }
       this.#refused.inSuccession = 0;
       // An error of `done` fails the attempt, even if the handler has ignored the error.
       if (finishing !== undefined) return void (await finishing);
@@ -217,15 +295,15 @@ export class Worker<T> {
       const cause = finishing === undefined ? await this.#refused.causeOf(error) : undefined;
       const mayRepeat = cause === "unknown" && attempt === 1 && !isRepeated;
       if (mayRepeat && !this.#member.isStopped && !claim.signal.aborted) {
-        this.#onError?.(error, job);
+        this.#report(error, job);
         return this.#attempt(delivery, claim, true);
       }
       const refusal = cause === "unknown" ? undefined : cause;
       const failing =
         refusal !== undefined || mayRepeat
           ? this.#refused.suspend(id, attempt, refusal).then(() => this.#member.claims.finish(claim))
-          : this.#fail(claim, attempt, this.#backoff[attempt - 1], describe(error));
-      return failing.finally(() => this.#onError?.(error, job));
+          : this.#fail(claim, attempt, this.#backoff[attempt - 1], describeFailure(error));
+      return failing.finally(() => this.#report(error, job));
     }
     // The next job is fetched while this one is acknowledged.
     this.#vacate(delivery);
@@ -235,7 +313,24 @@ export class Worker<T> {
     this.#member.claims.finish(claim);
   }
 
-  /** See `Job.done`. */
+  /** Calls the handler. Resolves with true if it has not settled within the timeout, and rejects if it has failed. */
+  async #exceedsTimeout(job: Job<T>): Promise<boolean> {
+    const settled = new AbortController();
+    const limit = this.#client.pause(this.#timeoutMs, settled.signal).then(() => true);
+    try {
+      return await Promise.race([Promise.resolve(this.#handler(job)).then(() => false), limit]);
+    } finally {
+      settled.abort("the attempt has ended");
+    }
+  }
+
+  #report(error: unknown, job: Job<T>): void {
+    new Promise((resolve) => resolve(this.#onError?.(error, job))).catch((thrown: unknown) =>
+      emitWarning(`onError threw: ${describeFailure(thrown)[0]}`),
+    );
+  }
+
+  /** Implements `Job.done`: finishes the job together with the application's writes. */
   async #finish<R extends readonly unknown[]>(
     [id, attempt, text]: Delivery,
     claim: Claim,
@@ -264,25 +359,28 @@ export class Worker<T> {
       // A transaction has no rollback, so a retry would apply its other commands twice.
       if (isFailedCommand(error))
         await member
-          .retry(() => member.evaluate(reportFailedWrite, this.#keys, [id, text!, attempt, describe(error)]))
+          .retry(() =>
+            member.evaluate(reportFailedWrite, this.#keys, [id, text!, attempt, ...describeFailure(error)]),
+          )
           .catch(this.#onStoreError);
       throw error;
     }
   }
 
   /** Schedules the next attempt after `backoffMs`. Without it, moves the job to the dead-letter stream. */
-  async #fail(claim: Claim, attempt: number, backoffMs: number | undefined, error: string): Promise<void> {
+  async #fail(
+    claim: Claim,
+    attempt: number,
+    backoffMs: number | undefined,
+    failure: readonly string[],
+  ): Promise<void> {
     const member = this.#member;
-    const args = [claim.id, attempt, Math.ceil(backoffMs ?? -1), error];
+    const args = [claim.id, attempt, Math.ceil(backoffMs ?? -1), ...(backoffMs === undefined ? failure : [])];
     await member.retry(() => member.evaluate(failJob, this.#keys, args));
     member.claims.finish(claim);
     if (backoffMs !== undefined) this.#pollWithin(backoffMs);
   }
 }
-
-const invalidPayload = "the entry has no payload field with valid JSON; add jobs with jobs(key).add";
-/** The number of characters of an error that a dead letter keeps. */
-const errorLengthMax = 4_096;
 
 /** Returns undefined if the text is missing or is not JSON. */
 function payloadOf(text: string | null): unknown {
@@ -291,9 +389,4 @@ function payloadOf(text: string | null): unknown {
   } catch {
     return undefined;
   }
-}
-
-function describe(error: unknown): string {
-  const text = isNativeError(error) || typeof error === "string" ? String(error) : inspect(error);
-  return text.slice(0, errorLengthMax);
 }

@@ -1,0 +1,126 @@
+import {
+  type Census,
+  countJobs,
+  countSource,
+  queueFunctions,
+  retrySource,
+} from "../../src/client/jobs/queue-scripts.ts";
+import { siblingSuffixOf } from "../../src/protocol/sibling-suffix.ts";
+import { type Argument, call, callAll, Failure, isError } from "../cluster/ask.ts";
+import { cluster } from "../cluster/cluster.ts";
+import { batchesOf, scanKeys } from "../keys/scan.ts";
+import { type Bytes, bytesOf, compareNames, wire } from "../parts/bytes.ts";
+import { items, pairs, shown } from "../parts/text.ts";
+
+/** The jobs of one consumer group. `group` is undefined if the queue has none yet. */
+export interface GroupRow extends Census {
+  readonly queue: Bytes;
+  readonly group: Bytes | undefined;
+  /** The number of jobs in the queue, which all its groups share. */
+  readonly size: number;
+}
+
+export interface DeadLetter {
+  readonly id: string;
+  readonly fields: Readonly<Partial<Record<string, Bytes>>>;
+}
+
+/**
+ * Returns the length and the groups of a stream if it looks like a queue: its first entry is a job, it has dead letters,
+ * or it has groups and no entries.
+ */
+const inspectSource = `${queueFunctions}
+if redis.call('TYPE', KEYS[1]).ok ~= 'stream' then return end
+local first, names = redis.call('XRANGE', KEYS[1], '-', '+', 'COUNT', 1)[1], {}
+for i, group in ipairs(groupsOf(KEYS[1])) do names[i] = group.name end
+local isJob = first and field(first, 'payload') and #first[2] == (field(first, 'delay') and 4 or 2)
+if isJob or redis.call('EXISTS', KEYS[2]) == 1 or (not first and #names > 0) then
+  return { redis.call('XLEN', KEYS[1]), names }
+end`;
+
+/** Returns up to ARGV[2] entries from the ID ARGV[1] down, with long values truncated. */
+const pageSource = `
+local page, from = {}, ARGV[1]
+while #page < tonumber(ARGV[2]) do
+  local entry = redis.call('XREVRANGE', KEYS[1], from, '-', 'COUNT', 1)[1]
+  if not entry then break end
+  for i, text in ipairs(entry[2]) do entry[2][i] = string.sub(text, 1, 16384) end
+  page[#page + 1], from = entry, '(' .. entry[1]
+end
+return page`;
+
+/** Finds the queues of a database among about `keysMax` keys. */
+export async function findQueues(
+  db: number,
+  keysMax: number,
+  isWanted: () => boolean,
+): Promise<{ readonly names: readonly Bytes[]; readonly isComplete: boolean }> {
+  const found = new Set<Bytes>();
+  let isComplete = false;
+  for await (const { keys, scanned, isLast } of scanKeys(db, "*", "stream")) {
+    for (const batch of batchesOf(keys, 200)) {
+      const replies = await callAll(cluster.base, db, batch.map(inspection));
+      // A user may be allowed to access only some of the keys.
+      const failed = replies
+        .filter(isError)
+        .find(({ error }) => !/^NOPERM .*access a key|^NOPERM .* key$/.test(error));
+      if (failed !== undefined) throw new Failure(failed.error);
+      for (const [i, name] of batch.entries()) if (Array.isArray(replies[i])) found.add(name);
+    }
+    isComplete = isLast;
+    if (scanned >= keysMax || !isWanted()) break;
+  }
+  return { names: [...found].sort(compareNames), isComplete };
+}
+
+export async function isQueue(db: number, key: Bytes): Promise<boolean> {
+  return Array.isArray(await call(cluster.base, db, ...inspection(key)));
+}
+
+/** Counts the jobs of each group of a queue, with up to `callsMax` requests for each. */
+export async function readGroups(db: number, queue: Bytes, callsMax: number): Promise<readonly GroupRow[]> {
+  const [size, names] = items(await call(cluster.base, db, ...inspection(queue)));
+  if (size === undefined) return [];
+  const rows: GroupRow[] = [];
+  for (const group of items(names).length === 0 ? [undefined] : items(names).map(bytesOf)) {
+    const keys = [wire(queue), sibling(queue, `delayed:${group ?? ""}`), sibling(queue, "dead")];
+    const words = ["EVAL_RO", countSource, keys.length, ...keys, wire(group ?? "")];
+    const census = await countJobs((cursors) => call(cluster.base, db, ...words, ...cursors), callsMax);
+    rows.push({ ...census, queue, group, size: Number(size) });
+  }
+  return rows;
+}
+
+/** Reads up to `count` dead letters, newest first, starting at the ID `from`. */
+export async function readDeadLetters(
+  db: number,
+  queue: Bytes,
+  from: string,
+  count: number,
+): Promise<readonly DeadLetter[]> {
+  const page = await call(cluster.base, db, "EVAL_RO", pageSource, 1, sibling(queue, "dead"), from, count);
+  return items(page)
+    .map(items)
+    .map(([id, texts]) => ({
+      id: shown(id),
+      fields: Object.fromEntries(pairs(texts).map(([name, value]) => [shown(name), bytesOf(value)])),
+    }));
+}
+
+export async function retryDeadLetter(db: number, queue: Bytes, id: string): Promise<void> {
+  if ((await call(cluster.base, db, "EVAL", retrySource, 2, wire(queue), sibling(queue, "dead"), id)) === 0)
+    throw new Failure("This dead letter has already been retried or deleted.");
+}
+
+export async function deleteDeadLetter(db: number, queue: Bytes, id: string): Promise<void> {
+  if ((await call(cluster.base, db, "XDEL", sibling(queue, "dead"), id)) === 0)
+    throw new Failure("This dead letter has already been retried or deleted.");
+}
+
+function inspection(key: Bytes): Argument[] {
+  return ["EVAL_RO", inspectSource, 2, wire(key), sibling(key, "dead")];
+}
+
+function sibling(key: Bytes, role: Bytes): Argument {
+  return wire(key + siblingSuffixOf(key, role));
+}

@@ -1,0 +1,162 @@
+import { useState } from "preact/hooks";
+import { type Bytes, encode, keyLabel, shortLabel } from "../parts/bytes.ts";
+import { Pager, Search } from "../parts/controls.tsx";
+import { DatabaseSelect } from "../parts/database-select.tsx";
+import { Failed } from "../parts/failed.tsx";
+import { count, duration, number } from "../parts/format.ts";
+import { useLoad } from "../parts/load.ts";
+import { useRetained } from "../parts/retained.ts";
+import { keyUrl, parseKeyUrl, queueUrl, useHash } from "../parts/route.ts";
+import { type Column, Table } from "../parts/table.tsx";
+import { Wrapped } from "../parts/wrapped.tsx";
+import { DeadLetters } from "./dead-letters.tsx";
+import { findQueues, type GroupRow, isQueue, readGroups } from "./queue-data.ts";
+
+const pollIntervalMs = 3_000;
+const queuesPerPage = 25;
+/** The number of keys that are scanned for queues until the user asks for more. */
+const firstKeysMax = 2_000_000;
+/** The requests per poll and group, each of which counts about 1,000 new jobs: in the list, and for a single queue. */
+const [listCallsMax, queueCallsMax] = [5, 100];
+
+/** Shows the job queues of a database, or one of them with its dead letters. */
+export function QueuesPage() {
+  const { db, key } = parseKeyUrl(useHash());
+  return key === undefined ? <Queues key={db} db={db} /> : <Queue key={`${db} ${key}`} db={db} name={key} />;
+}
+
+/** Links a stream to its queue view, if it is a queue. */
+export function QueueNotice({ db, name }: { readonly db: number; readonly name: Bytes }) {
+  const { data } = useLoad(() => isQueue(db, name), [db, name]);
+  return data ? (
+    <p class="remark">
+      This stream is a <a href={queueUrl(db, name)}>job queue</a>.
+    </p>
+  ) : null;
+}
+
+function Queues({ db }: { readonly db: number }) {
+  const [filter, setFilter] = useRetained("queue filter", "");
+  const [keysMax, setKeysMax] = useState(firstKeysMax);
+  const [offsets, setOffsets] = useState<readonly number[]>([]);
+  const found = useLoad((isWanted) => findQueues(db, keysMax, isWanted), [keysMax]);
+  const matches = found.data?.names.filter((name) => name.includes(encode(filter)));
+  const offset = offsets.at(-1) ?? 0;
+  const next = offset + queuesPerPage;
+  const { data: rows, error } = useLoad(
+    async () =>
+      matches &&
+      (
+        await Promise.all(matches.slice(offset, next).map((name) => readGroups(db, name, listCallsMax)))
+      ).flat(),
+    [found.data, filter, offset],
+    pollIntervalMs,
+  );
+  const search = (typed: string): void => {
+    setFilter(typed);
+    setOffsets([]);
+  };
+  return (
+    <section class="panel">
+      <div class="title">
+        <div>
+          <h2>Queues</h2>
+          <p class="remark">The background jobs of each consumer group.</p>
+        </div>
+        <div class="buttons">
+          <DatabaseSelect db={db} choose={(other) => location.assign(queueUrl(other))} />
+          <Search label="Filter queues" value={filter} change={search} />
+          <button type="button" onClick={found.reload}>
+            Reload
+          </button>
+        </div>
+      </div>
+      <Failed error={found.error ?? error} />
+      <Table
+        {...{ rows, error: found.error ?? error, keyOf }}
+        empty={
+          filter === "" ? "No queue was found. KvClient creates one with jobs(key).add." : "No queue matches."
+        }
+        columns={[
+          {
+            ...{ name: "Queue", isTitle: true, width: 26 },
+            cell: ({ queue }) => <a href={queueUrl(db, queue)}>{shortLabel(queue)}</a>,
+          },
+          { name: "Group", width: 20, cell: groupLabel },
+          ...countColumns,
+        ]}
+      />
+      <Pager cursors={offsets} next={next < (matches?.length ?? 0) ? next : undefined} move={setOffsets} />
+      {found.data?.isComplete === false && (
+        <p class="notice">
+          Not all keys have been examined.{" "}
+          <button type="button" onClick={() => setKeysMax(keysMax * 5)}>
+            Look for more
+          </button>
+        </p>
+      )}
+    </section>
+  );
+}
+
+function Queue({ db, name }: { readonly db: number; readonly name: Bytes }) {
+  const {
+    data: rows,
+    error,
+    reload,
+  } = useLoad(() => readGroups(db, name, queueCallsMax), [], pollIntervalMs);
+  return (
+    <>
+      <section class="panel">
+        <div class="title">
+          <div>
+            <h2>
+              <a href={queueUrl(db)}>Queues</a> › <Wrapped text={keyLabel(name)} />
+            </h2>
+            <p class="remark">
+              {rows?.[0] && `${count(rows[0].size, "job")} in the `}
+              {rows?.[0] && <a href={keyUrl(db, name)}>stream</a>}
+            </p>
+          </div>
+        </div>
+        <Failed error={error} />
+        <Table
+          {...{ rows, error, keyOf, empty: `This key is not a queue in database ${db}.` }}
+          columns={[{ name: "Group", isTitle: true, width: 40, cell: groupLabel }, ...countColumns]}
+        />
+      </section>
+      <DeadLetters db={db} queue={name} changed={reload} />
+    </>
+  );
+}
+
+const states = [
+  ["Waiting", "waiting", "hasMoreJobs"],
+  ["Delayed", "delayed", "hasMoreJobs"],
+  ["Running", "running", undefined],
+  ["Dead", "dead", "hasMoreDead"],
+] as const;
+
+const countColumns: readonly Column<GroupRow>[] = [
+  ...states.map(([name, state, lowerBound]) => ({
+    ...{ name, isNumber: true },
+    cell: (row: GroupRow) => (
+      <span class={`jobs ${row.counts[state] > 0 ? state : ""}`}>
+        {number(row.counts[state])}
+        {lowerBound && row[lowerBound] && "+"}
+      </span>
+    ),
+  })),
+  {
+    ...{ name: "Oldest waiting", isNumber: true },
+    cell: ({ counts, oldestMs }) => (counts.waiting === 0 ? "–" : duration(oldestMs)),
+  },
+];
+
+function keyOf({ queue, group }: GroupRow): string {
+  return JSON.stringify([queue, group]);
+}
+
+function groupLabel({ group }: GroupRow) {
+  return group === undefined ? <span class="remark">No worker has started</span> : shortLabel(group);
+}

@@ -1,0 +1,178 @@
+// The Lua scripts that inspect and change a queue from outside its workers. ../coordination/group-scripts.ts describes
+// the state. The dashboard executes them too, so this file must not depend on Node.js.
+
+/** Functions for the entries of a queue, for all scripts of jobs. */
+export const entryFunctions = `
+local time = redis.call('TIME')
+local now = time[1] * 1000 + math.floor(time[2] / 1000)
+local function field(entry, name)
+  local fields = entry[2]
+  for i = 1, #fields, 2 do if fields[i] == name then return fields[i + 1] end end
+end
+local function timeOf(id) return tonumber(string.match(id, '^%d+')) end
+local function dueTimeOf(entry)
+  local delay = string.match(field(entry, 'delay') or '', '^%d+$')
+  return delay and timeOf(entry[1]) + delay
+end
+local function costOf(entry) return 1 + math.floor(#(field(entry, 'payload') or '') / 4096) end`;
+
+/**
+ * Adds `groupsOf`, `isAfter` and `scan` to `entryFunctions`. `scan` visits the entries after the ID `after` until it has
+ * spent `budget`, and returns the ID after which to continue, or '' at the end. Its pages grow, because entries may be large.
+ */
+export const queueFunctions: string = `${entryFunctions}
+local function groupsOf(stream)
+  local groups = redis.pcall('XINFO', 'GROUPS', stream)
+  if groups.err and not string.find(groups.err, 'no such key') then error(groups) end
+  for _, group in ipairs(groups) do group.name, group.lastId = group[2], group[8] end
+  return groups
+end
+local function isAfter(id, other)
+  if timeOf(id) ~= timeOf(other) then return timeOf(id) > timeOf(other) end
+  return tonumber(string.match(id, '%d+$')) > tonumber(string.match(other, '%d+$'))
+end
+local function scan(stream, after, last, budget, visit)
+  local count = 1
+  while after ~= '' and budget > 0 do
+    local page = redis.pcall('XRANGE', stream, '(' .. after, last, 'COUNT', count)
+    if page.err then
+      if count == 1 then error(page) end
+      return after
+    end
+    for _, entry in ipairs(page) do
+      visit(entry)
+      budget = budget - costOf(entry)
+    end
+    after, count = #page == count and page[count][1] or '', math.min(2 * count, 32)
+  end
+  return after
+end`;
+
+/**
+ * Counts a part of a group's jobs. The keys are the stream, the group's schedule and the dead-letter stream. The
+ * arguments are the group, and after the first call the two cursors that the previous one has returned.
+ */
+export const countSource: string = `${queueFunctions}
+local stream, schedule, deadLetters = KEYS[1], KEYS[2], KEYS[3]
+local group, newCursor, deadCursor = ARGV[1], ARGV[2] or '0-0', ARGV[3] or '0-0'
+local waiting, delayed, running, dead, waitingSince = 0, 0, 0, 0, now
+local function addWaiting(count, since) waiting, waitingSince = waiting + count, math.min(waitingSince, since) end
+local function countPending(owner, count)
+  if owner == 'kvorum:delayed' then
+    local due = math.min(redis.call('ZCOUNT', schedule, '-inf', now), count)
+    delayed = count - due
+    if due > 0 then addWaiting(due, tonumber(redis.call('ZRANGE', schedule, 0, 0, 'WITHSCORES')[2])) end
+  elseif string.sub(owner, 1, 7) == 'kvorum:' then
+    addWaiting(count, timeOf(redis.call('XPENDING', stream, group, '-', '+', 1, owner)[1][1]))
+  else running = running + count end
+end
+for _, each in ipairs(ARGV[2] and {} or groupsOf(stream)) do
+  if each.name == group then
+    newCursor = each.lastId
+    for _, owner in ipairs(redis.call('XPENDING', stream, group)[4] or {}) do countPending(owner[1], tonumber(owner[2])) end
+  end
+end
+newCursor = scan(stream, newCursor, '+', 1000, function(entry)
+  local due = dueTimeOf(entry)
+  if due and due > now then delayed = delayed + 1 else addWaiting(1, due or timeOf(entry[1])) end
+end)
+deadCursor = scan(deadLetters, deadCursor, '+', 1000, function(entry)
+  if field(entry, 'group') == group then dead = dead + 1 end
+end)
+return { waiting, delayed, running, dead, now - waitingSince, newCursor, deadCursor }`;
+
+/** The jobs of one consumer group, by state. */
+export interface JobCounts {
+  /** Jobs that can start now. */
+  readonly waiting: number;
+  /** Jobs whose delay, or whose backoff before a retry, has not passed. */
+  readonly delayed: number;
+  /** Jobs that a worker has claimed. Those of a dead worker count until they are taken over. */
+  readonly running: number;
+  /** The dead letters of the group. */
+  readonly dead: number;
+}
+
+export interface Census {
+  readonly counts: JobCounts;
+  /** For how many milliseconds the oldest waiting job has been due. */
+  readonly oldestMs: number;
+  /** Whether new jobs, or dead letters, were left uncounted. */
+  readonly hasMoreJobs: boolean;
+  readonly hasMoreDead: boolean;
+}
+
+/** Adds up the results of `countSource`. `execute` calls it with the given cursors, at most `callsMax` times. */
+export async function countJobs(
+  execute: (cursors: readonly string[]) => Promise<unknown>,
+  callsMax: number = Number.POSITIVE_INFINITY,
+): Promise<Census> {
+  type Part = readonly [number, number, number, number, ageMs: number, newCursor: string, deadCursor: string];
+  const counts = { waiting: 0, delayed: 0, running: 0, dead: 0 };
+  let [oldestMs, cursors] = [0, [] as readonly string[]];
+  for (let call = 0; call < callsMax && (call === 0 || cursors.some(Boolean)); call++) {
+    const [waiting, delayed, running, dead, ageMs, ...next] = (await execute(cursors)) as Part;
+    counts.waiting += waiting;
+    counts.delayed += delayed;
+    counts.running += running;
+    counts.dead += dead;
+    oldestMs = Math.max(oldestMs, ageMs);
+    cursors = next;
+  }
+  return { counts, oldestMs, hasMoreJobs: cursors[0] !== "", hasMoreDead: cursors[1] !== "" };
+}
+
+/**
+ * Deletes the job ARGV[1] if no group has started it, and returns 1 if it has. The keys are the stream and the
+ * dead-letter stream, whose name shows how those of the schedules end. For the rare key whose schedules are named
+ * otherwise, workers remove the ID when it is due.
+ */
+export const cancelSource: string = `${queueFunctions}
+local stream, id = KEYS[1], ARGV[1]
+local entry = redis.call('XRANGE', stream, id, id, 'COUNT', 1)[1]
+if not entry or entry[1] ~= id then return 0 end
+local groups = groupsOf(stream)
+-- A worker may hold a job that is not due, but only to move it to the schedule.
+for _, group in ipairs((dueTimeOf(entry) or 0) <= now and groups or {}) do
+  local pending = redis.call('XPENDING', stream, group.name, id, id, 1)[1]
+  if pending and (pending[4] > 0 or pending[2] == 'kvorum:refused') then return 0 end
+  if not pending and not isAfter(id, group.lastId) then return 0 end
+end
+redis.call('XDELEX', stream, 'DELREF', 'IDS', 1, id)
+for _, group in ipairs(groups) do
+  local role = string.gsub(group.name, '[{}%%]', function(char) return string.format('%%%02X', string.byte(char)) end)
+  redis.pcall('ZREM', stream .. ':delayed:' .. role .. string.sub(KEYS[2], #stream + #':dead' + 1), id)
+end
+return 1`;
+
+/** The error of the dead letter of an entry that is not a job. */
+export const invalidPayload = "the entry has no payload field with valid JSON; add jobs with jobs(key).add";
+
+/**
+ * Returns the job of the dead letter ARGV[1] to its group, and returns 1 if there is such a letter. The keys are the
+ * stream and the dead-letter stream. The job gets its original ID, which the other groups have already passed, so no
+ * worker needs to know about retries.
+ */
+export const retrySource: string = `${queueFunctions}
+local stream, deadLetters = KEYS[1], KEYS[2]
+local letter = redis.call('XRANGE', deadLetters, ARGV[1], ARGV[1], 'COUNT', 1)[1]
+if not letter or letter[1] ~= ARGV[1] then return 0 end
+local id, name, groups = field(letter, 'job'), field(letter, 'group'), groupsOf(stream)
+if not id or field(letter, 'error') == '${invalidPayload}' then
+  return redis.error_reply('ERR the dead letter has no valid payload: delete it, and add the job again')
+end
+local own
+for _, group in ipairs(groups) do if group.name == name then own = group end end
+if not own then return redis.error_reply('NOGROUP the group of the dead letter no longer exists: start one of its workers') end
+local isRestored = redis.call('XINSERT', stream, id, 'payload', field(letter, 'payload')) == 1
+for _, group in ipairs(isRestored and groups or {}) do
+  -- A group that was created after the job had left the stream has not passed its ID.
+  if group ~= own and isAfter(id, group.lastId) then
+    local nextId = redis.call('XRANGE', stream, '(' .. group.lastId, id, 'COUNT', 1)[1][1]
+    if nextId == id then redis.call('XGROUP', 'SETID', stream, group.name, id) end
+  end
+end
+if not isAfter(id, own.lastId) and #redis.call('XPENDING', stream, name, id, id, 1) == 0 then
+  redis.call('XCLAIM', stream, name, 'kvorum:returned', 0, id, 'RETRYCOUNT', 0, 'FORCE', 'JUSTID')
+end
+return redis.call('XDEL', deadLetters, letter[1])`;
