@@ -1,5 +1,5 @@
 import { setTimeout as pause } from "node:timers/promises";
-import { clusterClientPortFor } from "../../src/peers/about.ts";
+import { clusterClientPortFor } from "../../src/peers/member-metadata.ts";
 import { slotCount } from "../../src/protocol/key-slot.ts";
 import { evenFirstSlot } from "../../src/protocol/shard-map.ts";
 import { reservePort } from "../../test/support/ports.ts";

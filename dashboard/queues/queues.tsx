@@ -63,7 +63,7 @@ function Queues({ db }: { readonly db: number }) {
           <h2>Queues</h2>
           <p class="remark">The background jobs of each consumer group.</p>
         </div>
-        <div class="buttons">
+        <div class="toolbar">
           <DatabaseSelect db={db} choose={(other) => location.assign(queueUrl(other))} />
           <Search label="Filter queues" value={filter} change={search} />
           <button type="button" onClick={found.reload}>

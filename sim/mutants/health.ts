@@ -78,8 +78,8 @@ export const health: readonly Mutant[] = [
     rule: rules.timeout,
     foundBy: ["simulator"],
     file: "replica/apply/apply-loop.js",
-    right: "this.#parts.queue.answer(this.#isHeld);",
-    wrong: "if (!this.isBehind) this.#parts.queue.answer(this.#isHeld);",
+    right: "this.#parts.queue.answer(this.#isStoredBy);",
+    wrong: "if (!this.isBehind) this.#parts.queue.answer(this.#isStoredBy);",
   },
   {
     name: "read-timeouts-wait-for-backlog",

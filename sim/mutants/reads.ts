@@ -62,7 +62,7 @@ export const reads: readonly Mutant[] = [
     point: 11,
     foundBy: ["simulator"],
     file: "replica/read/reads.js",
-    right: "const isCurrent = this.isAtOnce ||",
+    right: "const isCurrent = this.canReadLocally ||",
     wrong: "const isCurrent = true ||",
   },
   {

@@ -18,7 +18,7 @@ export const time: readonly Mutant[] = [
     rule: "A key with an absolute expiry time expires at that time, or at most a few seconds after a clock correction.",
     point: 18,
     foundBy: ["simulator"],
-    file: "replica/apply/own-entries.js",
+    file: "replica/apply/leader-entries.js",
     right: "wallAheadMs === undefined || !this.#mayWrite()",
     wrong: "wallAheadMs === undefined || this.#mayWrite()",
   },

@@ -268,7 +268,7 @@ export const points = {
       is: "saving the term, vote or a snapshot failed",
     },
   },
-  "replica/write/numbering.ts": {
+  "replica/write/batch-sequencer.ts": {
     "forwarded-to-next-leader": {
       of: [24],
       is: "resends forwarded writes to the leader of a new term",
@@ -332,7 +332,7 @@ export const points = {
   "replica/apply/outages.ts": {
     "outage-compensated": { of: ["crash"], is: "a new leader extends leases by the time without a leader" },
   },
-  "replica/apply/own-entries.ts": {
+  "replica/apply/leader-entries.ts": {
     "leases-extended": { of: ["long command"], is: "a leader extends leases and sessions after a pause" },
     "engine-version-raised": { of: ["upgrade"], is: "all members know a newer engine version" },
     "wall-time-set-forward": {

@@ -62,7 +62,7 @@ function aboutProcess(text: MetricsText, server: ServerContext): void {
       (replica.pauses?.longMs ?? 0) / 1000,
     ])
     .gauge("kvorum_read_lease_held", "Whether the node holds a read lease.", [
-      Number(replica.readLease?.isHeld ?? false),
+      Number(replica.readLease?.isValid ?? false),
     ])
     .counter("kvorum_read_lease_hits_total", "Reads in lease mode that found a valid lease.", [
       replica.readLease?.hits ?? 0,

@@ -1,6 +1,6 @@
 import { formatAddress } from "../base/address.ts";
 import { version } from "../base/version.ts";
-import { decodeAbout } from "../peers/about.ts";
+import { decodeMemberMetadata } from "../peers/member-metadata.ts";
 import type { Timer } from "../platform/clock.ts";
 import { ownKeyCount } from "../replica/own-keys.ts";
 import { roleOf } from "../server/cluster/node-status.ts";
@@ -91,7 +91,7 @@ function memberOf(server: ServerContext, topology: Topology, member: MemberInfo)
   return {
     id,
     isVoter,
-    isAwaited: decodeAbout(about)?.incarnation === "",
+    isAwaited: decodeMemberMetadata(about)?.incarnation === "",
     ...(client && { client: formatAddress(client) }),
     ...(http && { http: formatAddress(http) }),
     ...(health && { isConnected: health.isConnected(id), alarms: health.alarmsOf(id) }),

@@ -1,5 +1,5 @@
-import { decodeAbout } from "../peers/about.ts";
 import type { ReplyOf } from "../peers/actions/table.ts";
+import { decodeMemberMetadata } from "../peers/member-metadata.ts";
 import { dataSizeOf, homeShard } from "../protocol/shard-map.ts";
 import type { ServerContext } from "../server/context.ts";
 import type { Sharding } from "./api.ts";
@@ -15,7 +15,8 @@ export function isSplitting({ replica }: ServerContext): boolean {
   if (exporting !== undefined) return false;
   const members = replica.status?.configuration.members ?? [];
   return (
-    (split ?? parent) !== undefined || members.some(({ about }) => decodeAbout(about)?.split !== undefined)
+    (split ?? parent) !== undefined ||
+    members.some(({ about }) => decodeMemberMetadata(about)?.split !== undefined)
   );
 }
 

@@ -1,7 +1,11 @@
 import { type Address, formatAddress } from "../base/address.ts";
 import type { Binding, Founder } from "../log/directory/identity.ts";
-import { type AdvertisedAddresses, decodeAbout, encodeAbout } from "../peers/about.ts";
 import type { Hello } from "../peers/hello.ts";
+import {
+  type AdvertisedAddresses,
+  decodeMemberMetadata,
+  encodeMemberMetadata,
+} from "../peers/member-metadata.ts";
 import type { PeerRequest, ReceivedReply } from "../peers/requests.ts";
 import type { Clock } from "../platform/clock.ts";
 import type { Logger } from "../platform/logger.ts";
@@ -129,7 +133,7 @@ async function askMember(parts: BootstrapParts, id: NodeId, address: Address): P
 function bindingOf(parts: BootstrapParts, { address, hello, who }: PollResult): Binding | undefined {
   if (hello === undefined || who?.founders === undefined || hello.cluster === "") return undefined;
   const own = who.founders.find(({ id }) => id === parts.id);
-  if (own === undefined || decodeAbout(own.about)?.incarnation !== parts.incarnation)
+  if (own === undefined || decodeMemberMetadata(own.about)?.incarnation !== parts.incarnation)
     throw new ClusterExistsError(address);
   return { clusterId: hello.cluster, hashKey: who.hashKey!, founders: who.founders };
 }
@@ -145,7 +149,7 @@ function createBinding(
   const peerMetadata = responses.map(({ hello }) => ({ ...hello! }));
   const founders = [{ id, incarnation, ...addresses() }, ...peerMetadata]
     .sort((a, b) => (a.id < b.id ? -1 : 1))
-    .map((one) => ({ id: one.id, about: encodeAbout(one) }));
+    .map((one) => ({ id: one.id, about: encodeMemberMetadata(one) }));
   const hashKey = [random.uint32() | 0, random.uint32() | 0] as const;
   return { clusterId: random.bytes(16).toString("hex"), hashKey, founders };
 }

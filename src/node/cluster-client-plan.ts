@@ -1,4 +1,4 @@
-import { clusterClientPortFor } from "../peers/about.ts";
+import { clusterClientPortFor } from "../peers/member-metadata.ts";
 import type { ClusterClientPlan } from "../server/cluster/cluster-clients.ts";
 import type { NodeConfig } from "./node-config.ts";
 

@@ -5,7 +5,7 @@ import { encodeMemberMemory } from "../engine/state/stored-settings.ts";
 import type { DataDirectory } from "../log/directory/data-directory.ts";
 import { type Binding, outdatedCopyText } from "../log/directory/identity.ts";
 import { outdatedStartText, type PeerBoots } from "../log/directory/peer-boots.ts";
-import type { AdvertisedAddresses, MemberMetadata } from "../peers/about.ts";
+import type { AdvertisedAddresses, MemberMetadata } from "../peers/member-metadata.ts";
 import { type NetworkParts, PeerNetwork, type RequestHandler } from "../peers/network.ts";
 import { ClusterSecrets } from "../peers/secrets.ts";
 import type { Clock } from "../platform/clock.ts";

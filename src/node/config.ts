@@ -1,6 +1,6 @@
 import { type Address, isWildcardHost } from "../base/address.ts";
 import { noEviction } from "../engine/state/eviction/policy.ts";
-import { formerPeerPortFor, peerPortFor } from "../peers/about.ts";
+import { formerPeerPortFor, peerPortFor } from "../peers/member-metadata.ts";
 import { isS3, s3AccessOf } from "../platform/s3/location.ts";
 import { type ConfigInput, readSettings } from "../settings/read-settings.ts";
 import { formatValue, type SettingValues, settings } from "../settings/table.ts";

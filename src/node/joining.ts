@@ -1,6 +1,6 @@
 import { type Address, formatAddress, parseAddress } from "../base/address.ts";
 import type { Binding } from "../log/directory/identity.ts";
-import { formerPeerPortFor, type MemberMetadata, peerPortFor } from "../peers/about.ts";
+import { formerPeerPortFor, type MemberMetadata, peerPortFor } from "../peers/member-metadata.ts";
 import type { PeerRequest, ReceivedReply } from "../peers/requests.ts";
 import type { Clock } from "../platform/clock.ts";
 import type { Logger } from "../platform/logger.ts";

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { encodeAbout } from "../peers/about.ts";
+import { encodeMemberMetadata } from "../peers/member-metadata.ts";
 import { MembershipManager, type MembershipParts, type Removal } from "./membership.ts";
 
 const other = { id: "n1.1", isVoter: true, about: "" };
 const [own, replacement] = ["a", "b"].map((digit) => ({
   id: "n2",
   isVoter: true,
-  about: encodeAbout({ peer: "n2:1", client: "n2:2", incarnation: digit.repeat(16) }),
+  about: encodeMemberMetadata({ peer: "n2:1", client: "n2:2", incarnation: digit.repeat(16) }),
 }));
 
 /** Returns how the leaderless n2, which has applied `members` at index 5, stops after a node of its group has answered. */

@@ -1,8 +1,13 @@
 import { type Address, parseAddress } from "../base/address.ts";
 import { KvorumError } from "../base/errors.ts";
 import type { DataDirectory } from "../log/directory/data-directory.ts";
-import { decodeAbout, encodeAbout, isAbout, type MemberMetadata } from "../peers/about.ts";
 import { engineVersionSupportedBy, type Hello } from "../peers/hello.ts";
+import {
+  decodeMemberMetadata,
+  encodeMemberMetadata,
+  isMemberMetadata,
+  type MemberMetadata,
+} from "../peers/member-metadata.ts";
 import type { PeerNetwork } from "../peers/network.ts";
 import type { PeerReply, PeerRequest } from "../peers/requests.ts";
 import type { Clock, Timer } from "../platform/clock.ts";
@@ -85,12 +90,12 @@ export class MembershipManager {
 
   /** This node's peer address as recorded in the membership. */
   get ownPeer(): string | undefined {
-    return decodeAbout(this.#find(this.#parts.directory.identity.nodeId)?.about ?? "")?.peer;
+    return decodeMemberMetadata(this.#find(this.#parts.directory.identity.nodeId)?.about ?? "")?.peer;
   }
 
   async #join({ about, memory }: PeerRequest, from: Hello): Promise<PeerReply> {
     const { network, directory } = this.#parts;
-    if (!isAbout(about) || about.incarnation !== from.incarnation)
+    if (!isMemberMetadata(about) || about.incarnation !== from.incarnation)
       throw new KvorumError("ERR", "the request to join does not describe the node that sent it");
     const leader = this.#leader;
     if (leader !== directory.identity.nodeId)
@@ -104,7 +109,7 @@ export class MembershipManager {
     // A repeated request may find the entry of an earlier one, which the next leader can still discard.
     const { index, configuration } = this.#parts.member.placed;
     const committed = configuration.members.find(({ id }) => id === from.id);
-    if (decodeAbout(committed?.about ?? "")?.incarnation !== about.incarnation)
+    if (decodeMemberMetadata(committed?.about ?? "")?.incarnation !== about.incarnation)
       throw new KvorumError("BUSY", `a majority of the voters has not confirmed the join of ${from.id} yet`);
     await this.#joinerMemory.prepare(from, memory);
     return { hashKey: directory.identity.hashKey, joinedAt: index };
@@ -129,7 +134,7 @@ export class MembershipManager {
     const { id } = from;
     const { network, logger, directory } = this.#parts;
     const known = this.#find(id);
-    const text = encodeAbout(about);
+    const text = encodeMemberMetadata(about);
     if (about.wantsVote && this.#parts.member.persistence.fsync === "interval")
       throw new KvorumError(
         "ERR",
@@ -151,7 +156,7 @@ export class MembershipManager {
       logger.info(`${id} (${about.peer}) is a member now`);
       return;
     }
-    const before = decodeAbout(known.about)?.incarnation;
+    const before = decodeMemberMetadata(known.about)?.incarnation;
     if (before === about.incarnation) return;
     if (before === "") {
       await this.#change({ type: "describe", id, about: asRegistered(about, known) }, from);
@@ -165,7 +170,10 @@ export class MembershipManager {
       );
     logger.info(`${id} has a new data directory: it rejoins as a learner`);
     if (known.isVoter)
-      await this.#change({ type: "demote", id, about: encodeAbout({ ...about, wantsVote: true }) }, from);
+      await this.#change(
+        { type: "demote", id, about: encodeMemberMetadata({ ...about, wantsVote: true }) },
+        from,
+      );
     else {
       await this.#change({ type: "remove", id });
       await this.#change({ type: "addLearner", id, about: text }, from);
@@ -175,7 +183,7 @@ export class MembershipManager {
   /** Returns the learner that etcd's MemberAdd has registered for a peer address. That call does not know the node's ID. */
   #placeholderAt(peer: string): Configured | undefined {
     return this.#members.find((member) => {
-      const about = decodeAbout(member.about);
+      const about = decodeMemberMetadata(member.about);
       return about?.etcdId !== undefined && about.incarnation === "" && about.peer === peer;
     });
   }
@@ -188,10 +196,10 @@ export class MembershipManager {
     const { directory, network } = this.#parts;
     const { nodeId, incarnation } = directory.identity;
     const own = this.#find(nodeId);
-    const about = encodeAbout({
+    const about = encodeMemberMetadata({
       ...network.self,
       incarnation,
-      etcdId: decodeAbout(own?.about ?? "")?.etcdId,
+      etcdId: decodeMemberMetadata(own?.about ?? "")?.etcdId,
     });
     if (own !== undefined && own.about !== about) await this.#change({ type: "describe", id: nodeId, about });
   }
@@ -223,16 +231,16 @@ export class MembershipManager {
   async #lead(): Promise<void> {
     const { network, directory } = this.#parts;
     const others = this.#members.filter(({ id }) => id !== directory.identity.nodeId);
-    const recorded = decodeAbout(this.#find(directory.identity.nodeId)?.about ?? "");
+    const recorded = decodeMemberMetadata(this.#find(directory.identity.nodeId)?.about ?? "");
     // The slot map names this address even if a shard has no other member.
     const hasMoved = recorded !== undefined && recorded.clusterClient !== network.self.clusterClient;
     if (others.length > 0 || hasMoved) await this.#recordOwnAddresses();
     for (const { id, isVoter, about } of others) {
-      const known = decodeAbout(about);
+      const known = decodeMemberMetadata(about);
       const moved = network.movedTo(id);
       if (known !== undefined && moved !== undefined) {
         const { etcd: _, sentinel: __, http: ___, clusterClient: ____, ...others } = known;
-        await this.#change({ type: "describe", id, about: encodeAbout({ ...others, ...moved }) });
+        await this.#change({ type: "describe", id, about: encodeMemberMetadata({ ...others, ...moved }) });
       }
       // The promotion is rejected until the learner has caught up.
       else if (!isVoter && known?.wantsVote) await this.#promote(id);
@@ -295,7 +303,7 @@ export class MembershipManager {
     if (members === undefined || membersIndex <= from) return undefined;
     const own = members.find((one) => one.id === nodeId);
     if (own === undefined) return "removed";
-    const recorded = decodeAbout(own.about)?.incarnation ?? "";
+    const recorded = decodeMemberMetadata(own.about)?.incarnation ?? "";
     return recorded === "" || recorded === incarnation ? undefined : "replaced";
   }
 
@@ -342,8 +350,8 @@ export class MembershipManager {
 
 /** Returns the metadata of a node that was registered in advance. It becomes a voter only if both request it. */
 function asRegistered({ wantsVote, ...about }: MemberMetadata, registered: Configured): string {
-  const { wantsVote: mayVote, etcdId } = decodeAbout(registered.about)!;
-  return encodeAbout({ ...about, etcdId, ...(wantsVote && mayVote && { wantsVote }) });
+  const { wantsVote: mayVote, etcdId } = decodeMemberMetadata(registered.about)!;
+  return encodeMemberMetadata({ ...about, etcdId, ...(wantsVote && mayVote && { wantsVote }) });
 }
 
 function ignore(): undefined {}

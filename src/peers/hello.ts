@@ -1,6 +1,6 @@
 import { isHex, nodeIdPattern } from "../base/node-id.ts";
-import { isAddress } from "./about.ts";
 import { type Channel, channels } from "./channel.ts";
+import { isAddress } from "./member-metadata.ts";
 
 /**
  * The handshake version. It must stay 1, because nodes reject peers with any other value. Everything after

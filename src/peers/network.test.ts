@@ -10,11 +10,11 @@ import { silentLogger } from "../platform/logger.ts";
 import { systemDialer } from "../platform/net/net-connect.ts";
 import { systemNet } from "../platform/net/net-system.ts";
 import { systemRandom } from "../platform/random.ts";
-import { encodeAbout } from "./about.ts";
 import { aliveFrames } from "./codec.ts";
 import type { Hello } from "./hello.ts";
 import { Incoming } from "./incoming.ts";
 import { PeerLane } from "./lane.ts";
+import { encodeMemberMetadata } from "./member-metadata.ts";
 import type { Forward, PeerMessage } from "./message.ts";
 import { PeerNetwork } from "./network.ts";
 import { idleMsMax, stalledMs } from "./request-pool.ts";
@@ -98,7 +98,7 @@ test("replies that the requester does not read are dropped and reported", async 
 test("a node that has just joined accepts a member that was replaced after its snapshot", async () => {
   await using leader = await Peer.start("n1");
   await using joiner = await Peer.start("n2");
-  const about = encodeAbout({ ...leader.network.self, incarnation: "f".repeat(16) });
+  const about = encodeMemberMetadata({ ...leader.network.self, incarnation: "f".repeat(16) });
   joiner.network.setMembers({ members: [{ id: "n1", isVoter: true, about }] });
   leader.knows(joiner);
   await until(() => leader.network.isUp("n2") || leader.says(/another data directory/));
@@ -269,7 +269,7 @@ for (const [what, options, reason] of [
 test("a member with another data directory is accepted once a later membership has it as a voter", async () => {
   await using one = await Peer.start("n1");
   await using two = await Peer.start("n2", { incarnation: "f".repeat(16) });
-  const later = { id: "n2", about: encodeAbout(two.network.self) };
+  const later = { id: "n2", about: encodeMemberMetadata(two.network.self) };
   one.knows(two, { id: "n2", incarnation });
   one.network.acceptLaterVoters([{ ...later, isVoter: false }]);
   two.knows(one);
@@ -491,7 +491,11 @@ class Peer {
     ...more: Peer[]
   ): void {
     const selves = [{ ...other.#self, ...differently }, ...[this, ...more].map((peer) => peer.#self)];
-    const members = selves.map(({ id, ...about }) => ({ id, isVoter: true, about: encodeAbout(about) }));
+    const members = selves.map(({ id, ...about }) => ({
+      id,
+      isVoter: true,
+      about: encodeMemberMetadata(about),
+    }));
     this.network.setMembers({ members });
   }
 

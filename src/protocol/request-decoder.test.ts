@@ -121,7 +121,7 @@ test("a value over the limit is skipped as it arrives, and the next command is d
   }
   const tail = Buffer.concat([Buffer.alloc(left), encode([Buffer.from("PING")])]);
   assert.equal(decoder.next(tail, 0, tail.length), TOO_LARGE);
-  assert.match(decoder.error, /^TOO_LARGE an argument may have 67108864 bytes/);
+  assert.match(decoder.error, /^TOO_LARGE argument exceeds the limit of 67108864 bytes/);
   assert.equal(decoder.next(tail, decoder.position, tail.length), COMMAND);
   assert.equal(decoder.args.text(0), "PING");
 });
@@ -137,14 +137,17 @@ test("only the payload of RESTORE may be longer than a value", () => {
   const long = "x".repeat(20);
   for (const line of [`restore k 0 ${long} REPLACE`, `SESSION ID 1 1 1 RESTORE k 0 ${long}`])
     assert.equal(outcome(line), "accepted");
-  assert.equal(outcome(`RESTORE k 0 ${long}x`), "TOO_LARGE an argument may have 20 bytes, this one has 21");
+  assert.equal(
+    outcome(`RESTORE k 0 ${long}x`),
+    "TOO_LARGE argument exceeds the limit of 20 bytes: it has 21",
+  );
   for (const line of [
     `RESTORE ${long} 0 x`,
     `RESTORE k 0 x ${long}`,
     `HSET k f ${long}`,
     `RPUSH ID 1 1 1 RESTORE k 0 ${long}`,
   ])
-    assert.equal(outcome(line), "TOO_LARGE an argument may have 10 bytes, this one has 20");
+    assert.equal(outcome(line), "TOO_LARGE argument exceeds the limit of 10 bytes: it has 20");
 });
 
 test("a command with too many arguments is skipped as a whole", () => {
@@ -152,7 +155,7 @@ test("a command with too many arguments is skipped as a whole", () => {
   const many = Array.from({ length: limits.argumentsMax + 1 }, () => Buffer.from("x"));
   const bytes = Buffer.concat([encode(many), encode([Buffer.from("PING")])]);
   const [refusal, next] = decode(cut(bytes, [10, 100_000, 200_000]));
-  assert.match(String(refusal), /^TOO_LARGE a command may have 65536 arguments/);
+  assert.match(String(refusal), /^TOO_LARGE command exceeds the limit of 65536 arguments/);
   assert.deepEqual(next, ["PING"]);
 });
 

@@ -246,7 +246,7 @@ export class RequestDecoder {
 /** Returns the TOO_LARGE error for a command with too many arguments, or "" if its name has to be parsed first. */
 function countRefusal(count: number, index: number, size: number): string {
   if (index === 0 && size <= renamedBytesMax) return "";
-  return `TOO_LARGE a command may have ${limits.argumentsMax} arguments, this one has ${count}`;
+  return `TOO_LARGE command exceeds the limit of ${limits.argumentsMax} arguments: it has ${count}`;
 }
 
 /**
@@ -255,9 +255,9 @@ function countRefusal(count: number, index: number, size: number): string {
  */
 function sizeRefusal(args: Arguments, index: number, size: number, commandBytes: number): string {
   const limit = argumentBytesMax(args, index);
-  if (size > limit) return `TOO_LARGE an argument may have ${limit} bytes, this one has ${size}`;
+  if (size > limit) return `TOO_LARGE argument exceeds the limit of ${limit} bytes: it has ${size}`;
   return commandBytes > limits.commandBytesMax
-    ? `TOO_LARGE a command may have ${limits.commandBytesMax} bytes`
+    ? `TOO_LARGE command exceeds the limit of ${limits.commandBytesMax} bytes`
     : "";
 }
 

@@ -56,7 +56,7 @@ test("an unterminated line is buffered, and an overlong one is discarded as it a
   assert.equal(decode("SET a b", decoder), "partial, keep from 0");
   assert.equal(decode("x".repeat(70_000), decoder), "partial, keep from 70000");
   assert.equal(decode("x".repeat(70_000), decoder), "partial, keep from 70000");
-  assert.match(decode("tail\n", decoder), /^error: TOO_LARGE a line may have 65536 bytes/);
+  assert.match(decode("tail\n", decoder), /^error: TOO_LARGE line exceeds the limit of 65536 bytes/);
   assert.equal(decode("GET a\n", decoder), "GET|GET|a");
 });
 

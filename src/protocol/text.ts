@@ -71,7 +71,9 @@ export class TextDecoder {
 
   #endSkipping(): Found {
     this.#skippedBytes = 0;
-    return this.#reject(`TOO_LARGE a line may have ${limits.textLineBytesMax} bytes, RESP takes more`);
+    return this.#reject(
+      `TOO_LARGE line exceeds the limit of ${limits.textLineBytesMax} bytes: use RESP for longer ones`,
+    );
   }
 
   #skip(length: number): Found {

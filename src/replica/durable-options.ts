@@ -5,7 +5,7 @@ import type { Config } from "../raft/config.ts";
 import type { Configuration } from "../raft/configuration.ts";
 import type { WriteTracer } from "./contract.ts";
 import type { MemberSettings } from "./request-path.ts";
-import { nodeSessionMs } from "./write/numbering.ts";
+import { nodeSessionMs } from "./write/batch-sequencer.ts";
 
 export interface DurableOptions {
   readonly fsync: "always" | "interval";
@@ -62,7 +62,7 @@ export interface ClusterOptions {
   readonly raft?: Partial<Config>;
   /** Bytes of snapshot data per message. Default: limits.snapshotPieceBytes. */
   readonly snapshotPieceBytes?: number;
-  /** Idle timeout of the session that deduplicates this node's write batches (write/numbering.ts). */
+  /** Idle timeout of the session that deduplicates this node's write batches (write/batch-sequencer.ts). */
   readonly nodeSessionMs?: number;
   /** How busy a leader must be to defer commit notices (consensus/commit-notices.ts). */
   readonly busyScoreMin?: number;

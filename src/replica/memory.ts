@@ -78,7 +78,7 @@ export class MemoryReplica implements Replica {
       },
       urgent: {
         submit: ({ command, args, origin }) => {
-          // The departures are reported again before the next write.
+          // Refusing is safe, because disconnected clients are reported again before the next write.
           if (this.#longWrite.isRunning) return HOLD;
           engine.executor.execute(command, args, 0, origin.out);
           return DONE;

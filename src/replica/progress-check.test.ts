@@ -17,7 +17,7 @@ test("a leader that commits nothing is stalled, even if its last write completed
     consensus: { term: 1, leads: true, leaderId: "n1", commitIndex: 1, otherVoters: [], status: () => log },
     progress: { applied: { index: 1 } },
     quorums: { wanted: () => 0, beyondMajority: () => 0 },
-    numbering: { isIdle: true },
+    sequencer: { isIdle: true },
   } as unknown as ProgressCheckParts);
   const isStalled = (): boolean => check.stall !== undefined;
   for (; nowMs < 10_000; nowMs += 100) {

@@ -7,10 +7,10 @@ import type { ApplyProgress } from "./apply/progress.ts";
 import type { Condition } from "./condition.ts";
 import type { Consensus } from "./consensus/consensus.ts";
 import type { Stall } from "./contract.ts";
-import { noRound } from "./members/holders.ts";
+import { noRound } from "./members/replica-acks.ts";
 import type { Quorums } from "./read/quorums.ts";
 import type { ReadQueue } from "./read/read-queue.ts";
-import type { Numbering } from "./write/numbering.ts";
+import type { BatchSequencer } from "./write/batch-sequencer.ts";
 import type { WriteQueue } from "./write/write-queue.ts";
 
 export interface ProgressCheckParts {
@@ -24,7 +24,7 @@ export interface ProgressCheckParts {
   readonly queue: WriteQueue;
   readonly reads: Pick<ReadQueue, "oldestMs">;
   readonly quorums: Quorums;
-  readonly numbering: Pick<Numbering, "isIdle">;
+  readonly sequencer: Pick<BatchSequencer, "isIdle">;
 }
 
 /** The probes of one check under one leader. Times are monotonic. */
@@ -95,7 +95,7 @@ export class ProgressCheck {
     this.#observeLog(nowMs);
     if (this.#sinceMs === undefined) {
       if (!this.#isDue(nowMs)) return;
-      // A write can complete long after the last commit, and must not count for all later checks.
+      // A write can complete long after the last commit. Start after it, or it would pass every later check.
       this.#sinceMs = Math.max(this.#committedMs, queue.writtenMs);
     }
     const { unavailability } = condition;
@@ -141,7 +141,7 @@ export class ProgressCheck {
   }
 
   #sendProbes(sinceMs: number, nowMs: number): void {
-    const { id, boot, consensus, log, queue, numbering, progress } = this.#parts;
+    const { id, boot, consensus, log, queue, sequencer, progress } = this.#parts;
     const { term, leads, leaderId, otherVoters } = consensus;
     if (this.#probe?.term !== term) {
       const index = leads ? log.lastIndex : undefined;
@@ -163,7 +163,7 @@ export class ProgressCheck {
       if (to === leaderId || this.#extraQuorum > 0)
         consensus.send({ type: "logEndRequest", from: id, to, boot, round: noRound });
     const needsWrite = queue.isFailing || (nowMs > probe.startMs && !this.#isWorking(sinceMs));
-    const isWriting = queue.hasWrites || !numbering.isIdle || progress.applied.index < probe.lastIndex;
+    const isWriting = queue.hasWrites || !sequencer.isIdle || progress.applied.index < probe.lastIndex;
     probe.lastIndex = consensus.status().lastIndex;
     if (needsWrite && !isWriting && !queue.isHeld) queue.addTick();
   }

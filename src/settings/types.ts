@@ -146,7 +146,7 @@ export const secret: SettingType<string> = {
   placeholder: "SECRET",
   isText: true,
   parse(text, syntax) {
-    const tooLong = new Invalid(`a password may have ${limits.passwordBytesMax} bytes`);
+    const tooLong = new Invalid(`password exceeds the limit of ${limits.passwordBytesMax} bytes`);
     if (syntax === "start") return /^[^\0]{0,512}$/.test(text) ? text : tooLong;
     if (text.length > limits.passwordBytesMax) return tooLong;
     return decode(text, syntax) ?? new Invalid("a password must be UTF-8");

@@ -82,7 +82,7 @@ export class Directory implements ShardDirectory {
   async refresh(shard?: number): Promise<void> {
     if (shard !== undefined) return this.#refresh(this.successorOf(shard));
     const asked = new Set<number>();
-    // Replies may reveal further shards.
+    // Replies may reveal further shards, so repeat until all were asked.
     for (let rest = this.map; rest.length > 0; rest = this.map.filter((one) => !asked.has(one.shard))) {
       for (const one of rest) asked.add(one.shard);
       await Promise.all(rest.map((one) => this.#refresh(one.shard)));

@@ -1,5 +1,5 @@
 import type { ShardView } from "../engine/state/shard/shard-state.ts";
-import { decodeAbout, type MemberMetadata } from "../peers/about.ts";
+import { decodeMemberMetadata, type MemberMetadata } from "../peers/member-metadata.ts";
 import type { PeerNetwork } from "../peers/network.ts";
 import type { Reply } from "../protocol/reply.ts";
 import type { ShardInfo, ShardMember } from "../protocol/shard-map.ts";
@@ -60,7 +60,7 @@ export class OwnShard {
   /** The learners that are copying the data for a split, with their metadata. */
   get splitLearners(): (MemberMetadata & { readonly id: string; readonly split: number })[] {
     return (this.#server.replica.status?.configuration.members ?? []).flatMap(({ id, about }) => {
-      const known = about.includes('"split"') ? decodeAbout(about) : undefined;
+      const known = about.includes('"split"') ? decodeMemberMetadata(about) : undefined;
       return known?.split === undefined ? [] : [{ ...known, id, split: known.split }];
     });
   }
@@ -117,7 +117,7 @@ export class OwnShard {
       { id: this.id, isVoter: true, about: "" },
     ];
     return configured.flatMap(({ id, isVoter, about }) => {
-      const known = decodeAbout(about);
+      const known = decodeMemberMetadata(about);
       const addresses = known ?? (id === this.id ? this.#network.self : undefined);
       if (addresses === undefined || known?.split !== undefined || known?.incarnation === "") return [];
       const { client, peer, http, clusterClient } = addresses;

@@ -2,9 +2,9 @@ import { KvorumError } from "../base/errors.ts";
 import { limits } from "../base/limits.ts";
 import type { Freeze } from "../engine/state/shard/ownership.ts";
 import { rulesAt } from "../engine/version.ts";
-import { encodeAbout } from "../peers/about.ts";
 import type { ClientVerification } from "../peers/actions/members.ts";
 import type { SplitPlan, SplitProgress } from "../peers/actions/operations.ts";
+import { encodeMemberMetadata } from "../peers/member-metadata.ts";
 import { sleep } from "../platform/clock.ts";
 import { withTimeout } from "../platform/retry.ts";
 import { catchUp } from "../replica/caller.ts";
@@ -148,7 +148,7 @@ export class SplitParent {
       ...(clusterClient && { clusterClient }),
     }));
     const freeze: Freeze = {
-      founders: learners.map(({ id, split: _, ...about }) => ({ id, about: encodeAbout(about) })),
+      founders: learners.map(({ id, split: _, ...about }) => ({ id, about: encodeMemberMetadata(about) })),
       parent: { shard: info.shard, first: info.first, ticket: info.ticket, members: info.members },
       child: { shard, first, ticket, members },
     };
@@ -167,7 +167,7 @@ export class SplitParent {
     own.state.sampleKeys();
     if (own.splitLearners.some(({ id }) => id === own.id))
       await requests.ask([own.info.members[0]!.peer], undefined, "ping", {});
-    // A member's writes are applied in order, and SWEEP is harmless at any time.
+    // SWEEP serves as a barrier here: it is harmless at any time, and applied after this member's earlier writes.
     else await own.change("SWEEP");
   }
 

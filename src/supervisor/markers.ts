@@ -1,6 +1,6 @@
 import { readIdentity } from "../log/directory/identity.ts";
 import type { Node, RunningNode } from "../node/node.ts";
-import { decodeAbout } from "../peers/about.ts";
+import { decodeMemberMetadata } from "../peers/member-metadata.ts";
 import type { Clock } from "../platform/clock.ts";
 import type { Platform } from "../platform/platform.ts";
 import { poll } from "../platform/retry.ts";
@@ -42,7 +42,7 @@ export async function unmarkWhenPromoted(
   const { incarnation } = (await readIdentity(disk, data))!;
   const isVoter = (): boolean => {
     const own = replica.status?.configuration.members.find((member) => member.id === id);
-    return own?.isVoter === true && decodeAbout(own.about)?.incarnation === incarnation;
+    return own?.isVoter === true && decodeMemberMetadata(own.about)?.incarnation === incarnation;
   };
   if (await waitWhileRunning(clock, node, isVoter)) await files.setHomeProvisional(false);
 }

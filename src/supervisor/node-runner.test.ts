@@ -5,7 +5,7 @@ import { SteppedTime } from "../../test/support/stepped-time.ts";
 import { readConfig } from "../node/config.ts";
 import type { Removal } from "../node/membership.ts";
 import type { RunningNode } from "../node/node.ts";
-import { encodeAbout } from "../peers/about.ts";
+import { encodeMemberMetadata } from "../peers/member-metadata.ts";
 import { silentLogger } from "../platform/logger.ts";
 import { systemPlatform } from "../platform/platform.ts";
 import { MachineFiles } from "./machine-files.ts";
@@ -88,7 +88,7 @@ test("a member stops being provisional when its own incarnation is a voter", asy
     [true, 9, true],
     [true, 0, false],
   ] as const) {
-    const about = encodeAbout({ peer: "n1:1", client: "n1:2", incarnation: incarnationOf(number) });
+    const about = encodeMemberMetadata({ peer: "n1:1", client: "n1:2", incarnation: incarnationOf(number) });
     const node = nodeWith({
       replica: { status: { configuration: { members: [{ id: "n1", isVoter, about }] } } },
     });

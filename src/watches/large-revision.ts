@@ -27,9 +27,10 @@ export class LargeRevision {
     for (const { gapBytes = 0 } of changes) this.#gapBytesLeft -= gapBytes;
     if (changes.length === 0 || this.#gapBytesLeft < 0) return;
     for (const [encoder, parts] of this.#encoded)
-      for (const part of encoder(changes)) if (this.#hold(encoder, part.length)) parts.push(part);
+      for (const part of encoder(changes)) if (this.#charge(encoder, part.length)) parts.push(part);
     if (this.#unencoded !== undefined)
-      for (const change of changes) if (this.#hold(undefined, memoryOf(change))) this.#unencoded.push(change);
+      for (const change of changes)
+        if (this.#charge(undefined, memoryOf(change))) this.#unencoded.push(change);
     this.#last = changes;
     this.#count += changes.length;
   }
@@ -49,7 +50,7 @@ export class LargeRevision {
     return batchOf(this.#unencoded ?? []);
   }
 
-  #hold(encoder: PartEncoder | undefined, bytes: number): boolean {
+  #charge(encoder: PartEncoder | undefined, bytes: number): boolean {
     this.#bytes.set(encoder, (this.#bytes.get(encoder) ?? 0) + bytes);
     return !this.isTooLarge(encoder);
   }

@@ -110,8 +110,20 @@ test("a failing job is retried with backoff and becomes a dead letter, unnoticed
   assert.ok(times[1]! - times[0]! >= 48 && times[2]! - times[1]! >= 198, String(times));
   const letters = await jobs.deadLetters.range().toArray();
   assert.deepEqual(
-    letters.map(({ fields }) => fields),
-    [{ job: id, group: "g", payload: '{"to":"ada"}', attempts: "3", error: "RangeError: try 3" }],
+    letters.map(({ fields }) => ({
+      ...fields,
+      stack: /^RangeError: try 3\n +at .*jobs\.test/.test(fields.stack!),
+    })),
+    [
+      {
+        job: id,
+        group: "g",
+        payload: '{"to":"ada"}',
+        attempts: "3",
+        error: "RangeError: try 3",
+        stack: true,
+      },
+    ],
   );
   assert.deepEqual(await client.call("KEYS", "failing:*"), ["failing:dead{failing}"]);
 });

@@ -108,7 +108,12 @@ export class VirtualJobs implements AsyncDisposable {
     return letters.map(({ fields }) => `${fields.payload}#${fields.attempts} ${fields.error}`);
   }
 
-  startWorker(handler: JobHandler<unknown> = () => {}, options: WorkerOptions = {}): WorkerState {
+  startWorker(
+    handler: JobHandler<unknown> = () => {},
+    options: WorkerOptions = {},
+    key = "jobs",
+    group = "g",
+  ): WorkerState {
     const stop = new AbortController();
     const worker = { state: "running", stop: () => stop.abort() };
     const record: JobHandler<unknown> = (job) => {
@@ -116,7 +121,7 @@ export class VirtualJobs implements AsyncDisposable {
       return handler(job);
     };
     const defaults = { signal: stop.signal, onError: (error: unknown) => this.errors.push(error) };
-    void new Worker(this.coordinator, "jobs", "g", record, { ...defaults, ...options })
+    void new Worker(this.coordinator, key, group, record, { ...defaults, ...options })
       .run()
       .then(
         () => "stopped",

@@ -373,15 +373,15 @@ test("a poll that fails during a blocked read is reported as an interruption", a
 test("an abandoned entry counts as started until it is finished, or twice takeOver has passed", async () => {
   await using run = await VirtualJobs.start();
   const claims = new Claims(run.coordinator, 100);
-  const [old, again, late, finished] = ["old", "again", "late", "finished"].map((id) => claims.hold(id));
+  const [old, again, late, finished] = ["old", "again", "late", "finished"].map((id) => claims.add(id));
   claims.finish(finished!);
   for (const claim of [old, again, late, finished]) claims.abandon(claim!);
   claims.finish(late!);
   await run.pass(200);
-  claims.hold("again");
+  claims.add("again");
   assert.deepEqual(claims.started, ["again", "old"]);
   await run.pass(1);
-  claims.hold("new");
+  claims.add("new");
   assert.deepEqual(claims.started, ["again", "new"]);
 });
 
@@ -395,7 +395,7 @@ test("the interval and the timeout of renewals are bounded", async () => {
     const [times, end] = [[] as number[], new AbortController()];
     const until = async (ms: number): Promise<void> => void times.push(ms);
     const claims = new Claims({ ...run.coordinator, monotonicMs: () => 0, until }, takeOverMs!);
-    claims.hold("a");
+    claims.add("a");
     await claims.renewUntil(end.signal, async (_, timeoutMs) => {
       times.push(timeoutMs);
       end.abort();

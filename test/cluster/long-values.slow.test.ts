@@ -24,7 +24,7 @@ test("a largest value survives the death of the leader, a snapshot and a restart
   const client = await cluster.client(follower);
   const value = largeValue(1);
   const tooLong = await client.call("SET", "k", "x".repeat(limits.valueBytesMax + 1));
-  assert.match(String(tooLong), /TOO_LARGE an argument may have 67108864 bytes, this one has 67108865/);
+  assert.match(String(tooLong), /TOO_LARGE argument exceeds the limit of 67108864 bytes: it has 67108865/);
   const written = String(await client.call("SET", "k", value));
   assert.ok(written === "OK", written);
   const half = client.call("SET", "k", largeValue(2));

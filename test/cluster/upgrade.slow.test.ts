@@ -14,7 +14,7 @@ const laterProgram = bundled([join(import.meta.dirname, "new-command-program.js"
 
 const needsRelease = requireRelease(
   firstRelease,
-  "test/replica/own-entries.slow.test.ts has members that know less",
+  "test/replica/leader-entries.slow.test.ts has members that know less",
 );
 const ids = ["n1", "n2", "n3"];
 const longValue = "v".repeat(limitsOf(1).elementBytesMax + 1);

@@ -20,13 +20,13 @@ export const knownDifferences: readonly KnownDifference[] = [
     title: `A key over ${count(limits.keyBytesMax)} bytes`,
     conversation: says(step("SET", "k".repeat(limits.keyBytesMax + 1), 1)),
     redis: "+OK",
-    kvorum: `-TOO_LARGE a key may have ${limits.keyBytesMax} bytes`,
+    kvorum: `-TOO_LARGE key exceeds the limit of ${limits.keyBytesMax} bytes`,
   },
   {
     title: `A value, element, message or other argument over ${count(limits.valueBytesMax)} bytes (64 MiB)`,
     conversation: says(step("SET", "a", Buffer.alloc(limits.valueBytesMax + 1, "x"))),
     redis: "+OK",
-    kvorum: `-TOO_LARGE an argument may have ${limits.valueBytesMax} bytes, this one has ${limits.valueBytesMax + 1}`,
+    kvorum: `-TOO_LARGE argument exceeds the limit of ${limits.valueBytesMax} bytes: it has ${limits.valueBytesMax + 1}`,
   },
   {
     title: "A transaction that takes longer than `busy-reply-threshold`",
@@ -53,13 +53,13 @@ export const knownDifferences: readonly KnownDifference[] = [
     title: `A command about the connection or the server with more than ${count(limits.serverCommandArgumentsMax)} arguments or 72 MiB`,
     conversation: says(step("COMMAND", "INFO", ...words(limits.serverCommandArgumentsMax))),
     redis: `*${limits.serverCommandArgumentsMax}`,
-    kvorum: `-TOO_LARGE 'command|info' may have ${limits.serverCommandArgumentsMax} arguments and ${limits.serverCommandBytesMax} bytes`,
+    kvorum: `-TOO_LARGE 'command|info' exceeds the limit of ${limits.serverCommandArgumentsMax} arguments or ${limits.serverCommandBytesMax} bytes`,
   },
   {
     title: `The name of a client over ${count(limits.clientNameBytesMax)} bytes`,
     conversation: says(step("CLIENT", "SETNAME", "x".repeat(limits.clientNameBytesMax + 1))),
     redis: "+OK",
-    kvorum: `-TOO_LARGE a name may have ${limits.clientNameBytesMax} bytes`,
+    kvorum: `-TOO_LARGE name exceeds the limit of ${limits.clientNameBytesMax} bytes`,
   },
   {
     title: `More than ${count(limits.commandNamesMax)} names for COMMAND INFO or COMMAND DOCS`,

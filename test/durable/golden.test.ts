@@ -161,7 +161,7 @@ const bitmapReads: readonly (readonly string[])[] = [
 const hasOwnOrder: ReadonlySet<string> = new Set(["LRANGE", "ZRANGE"]);
 
 async function stateOf(run: DurableRun): Promise<string[]> {
-  const state = dump(run.engine).filter((line) => !/^(?:1 large|0 offered \w+ stream) /.test(line));
+  const state = dump(run.engine).filter((line) => !/^(?:1 large|0 offered \w+ stream|0 once) /.test(line));
   const client = run.client();
   client.db = 1;
   for (const words of large) {
@@ -179,6 +179,10 @@ async function stateOf(run: DurableRun): Promise<string[]> {
   for (const key of ["offered true stream", "offered false stream"])
     if ((await client.call("EXISTS", key)) === ":1\r\n")
       state.push(await client.call("XLEN", key), await client.call("XPENDING", key, "g"));
+  if ((await client.call("EXISTS", "once")) === ":1\r\n") {
+    const info = await client.call("XINFO", "STREAM", "once", "FULL");
+    state.push(info.replace(/-tracked\r\n:\d+/g, ""), await client.call("MEMORY", "USAGE", "once"));
+  }
   return [...state, ...rowsOf(run.engine)];
 }
 
@@ -286,6 +290,14 @@ async function writeReturn(run: DurableRun, earlierTicket: string | undefined): 
   return ticket;
 }
 
+/** Adds an entry, which the second call finds by its idempotent ID, and inserts an earlier one. */
+async function writeIdempotentIds(run: DurableRun): Promise<void> {
+  const client = run.client();
+  for (const words of ["XADD once IDMP p i * f v", "XADD once IDMPAUTO p * f v", "XINSERT once 1-1 f v"])
+    assert.doesNotMatch(await client.call(...words.split(" ")), /^-/);
+  assert.equal(await client.call("XLEN", "once"), ":3\r\n");
+}
+
 /** Logs a script that is within its growth limit, and one that is not. */
 async function writeLimitedScripts(run: DurableRun): Promise<void> {
   const grow = (softBytes: number): Promise<string> => {
@@ -320,6 +332,7 @@ async function writeGolden(folder: string): Promise<void> {
     );
     await writeOffers(run, `offered ${isSaved}`);
     ticket = await writeReturn(run, ticket);
+    await writeIdempotentIds(run);
     await writeLimitedScripts(run);
     if (isSaved) await run.durable.save(true);
   }

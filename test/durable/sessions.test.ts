@@ -173,8 +173,8 @@ test("a running node stops applying at the first entry of a later engine version
     progress,
     skipped: [],
     queue: newWriteQueue(systemClock),
-    quorums: { isHeld: () => true, isBeyond: () => false },
-    numbering: {
+    quorums: { isStoredBy: () => true, isBeyond: () => false },
+    sequencer: {
       find: () => undefined,
       settled() {},
       rejected() {},

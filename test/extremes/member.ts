@@ -67,7 +67,7 @@ export class Member {
   execute(task: Task): Result {
     if (task.isFirst) this.#engine = newEngine();
     if (task.restores) this.#engine = restored(this.#engine);
-    if (task.isMuted && !this.#engine.changes.isHeard) this.#engine.changes.listen(() => {});
+    if (task.isMuted && !this.#engine.changes.hasListeners) this.#engine.changes.listen(() => {});
     const args = admit(task.step);
     const out = new ReplyWriter();
     out.muted = task.isMuted;

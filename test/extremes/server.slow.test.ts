@@ -145,7 +145,7 @@ test("over-long settings and tracking prefixes are refused", async () => {
   using client = await RawClient.connect(node.port);
   const setting = "K".repeat(limits.configBytesMax + 1);
   const refusal = await client.call("CONFIG", "SET", "notify-keyspace-events", setting);
-  assert.match(String(refusal), /a value may have 1048576 bytes/);
+  assert.match(String(refusal), /value exceeds the limit of 1048576 bytes/);
   const prefix = "p".repeat(limits.keyBytesMax + 1);
   assert.match(
     String(await client.call("CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", prefix)),

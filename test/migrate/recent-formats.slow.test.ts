@@ -147,7 +147,6 @@ test("what kvorum cannot hold of Redis 8.8 is named, and the rest is imported", 
     theirs,
     "ARINSERT array text 1 3.5 a-string-that-is-not-inlined",
     "ARSET sparse 100000 x",
-    "XADD events IDMP producer id * f v",
     "SET string value",
     "SAVE",
   );
@@ -155,10 +154,54 @@ test("what kvorum cannot hold of Redis 8.8 is named, and the rest is imported", 
     await ours.flushall();
     const { code, stderr } = await importFrom(from, target.port);
     match(stderr, /kvorum cannot hold a value of the type array, 2 keys: /);
-    match(stderr, /not copied: the idempotent IDs \(XADD IDMP\) of the stream "events"/);
-    deepEqual([code, await ours.get("string"), await ours.xlen("events")], [1, "value", 1]);
+    deepEqual([code, await ours.get("string")], [1, "value"]);
   }
   await rejects(ours.restore("array", 0, (await theirs.dumpBuffer("array"))!), /type array/);
+});
+
+test("idempotent IDs are imported from a server, an RDB file and an AOF, and exported", recent, async () => {
+  using folder = new TemporaryFolder();
+  await using source = await startRedisFrom(programs.redis, "--dir", folder.path, "--appendonly", "yes");
+  await using target = await LiveServer.start();
+  await using theirs = connect(source.port);
+  await using ours = connect(target.port);
+  const settings = "IDMP-MAXSIZE 5000 IDMP-DURATION 900";
+  const adds = [
+    "XADD small IDMP producer id MAXLEN ~ 9 LIMIT 5 * f v",
+    "XADD small IDMPAUTO producer * f v",
+    // This stream is too large to be copied with one RESTORE.
+    ...Array.from({ length: 2_500 }, (_, i) => `XADD large IDMP p${i % 2} ${i} * f ${"v".repeat(500)}`),
+  ];
+  await run(
+    theirs,
+    ...["small", "large"].flatMap((key) => [`XADD ${key} * f v`, `XCFGSET ${key} ${settings}`]),
+  );
+  const ids = await run(theirs, ...adds);
+  await run(theirs, adds[0]!, "SAVE");
+  for (const from of ["dump.rdb", "appendonlydir", ""]) {
+    await ours.flushall();
+    const { code, stderr } = await importFrom(
+      from ? join(folder.path, from) : `redis://127.0.0.1:${source.port}`,
+      target.port,
+    );
+    equal(code, 0, stderr);
+    deepEqual(await run(ours, ...adds), ids, from);
+  }
+  await source[Symbol.asyncDispose]();
+  for (const server of ["redis", "valkey"] as const) {
+    using exported = new TemporaryFolder();
+    const args = [join(exported.path, "dump.rdb"), "--for", server, "--connect", `127.0.0.1:${target.port}`];
+    const { stdout, stderr } = await runKvorum(["export", ...args]);
+    equal(
+      (stdout + stderr).includes("the idempotent IDs (XADD IDMP) of 2 keys"),
+      server === "valkey",
+      stderr,
+    );
+    await using loaded = await startRedisFrom(programs[server], "--dir", exported.path);
+    await using client = connect(loaded.port);
+    equal(await client.xlen("large"), 2_501);
+    if (server === "redis") deepEqual(await run(client, ...adds), ids);
+  }
 });
 
 for (const [server, program] of Object.entries(programs))

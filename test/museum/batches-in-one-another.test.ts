@@ -9,7 +9,7 @@ import { ClusterTime } from "../../src/replica/apply/cluster-time.ts";
 import type { Consensus } from "../../src/replica/consensus/consensus.ts";
 import type { Origin } from "../../src/replica/contract.ts";
 import { Hold } from "../../src/replica/hold.ts";
-import { Numbering, nodeSessionMs } from "../../src/replica/write/numbering.ts";
+import { BatchSequencer, nodeSessionMs } from "../../src/replica/write/batch-sequencer.ts";
 import { Proposer } from "../../src/replica/write/proposer.ts";
 import type { WriteQueue } from "../../src/replica/write/write-queue.ts";
 import { newWriteQueue } from "../support/replica/write-queue.ts";
@@ -85,14 +85,14 @@ class Line {
       engine,
       queue,
       time: new ClusterTime(systemClock, engine, true),
-      numbering: new Numbering("n1:i:1", nodeSessionMs, systemClock),
+      sequencer: new BatchSequencer("n1:i:1", nodeSessionMs, systemClock),
       consensus,
       condition: { isLoading: false },
       quorums: { isOutOfReach: () => false },
-      ownEntries: { prepareAppend() {} },
+      leaderEntries: { prepareAppend() {} },
       host: { turnSoon() {}, endTurn() {}, readersOf: () => 0 },
     });
-    this.proposer.numbering.opened(7, "n1:i:1");
+    this.proposer.sequencer.opened(7, "n1:i:1");
   }
 
   /** Two batches, since they need different numbers of voters. */

@@ -66,8 +66,14 @@ export const areas: Readonly<Record<string, Area>> = {
       "client/coordination/group-member.ts": [],
       "client/coordination/group-scripts.ts": [],
       "client/jobs/job.ts": [],
+      "client/jobs/maintenance.ts": [],
+      "client/jobs/queue-scripts.ts": [],
       "client/jobs/worker.ts": [],
     },
-    tests: ["src/client/coordination/group-scripts.test.ts", "test/client/worker.test.ts"],
+    tests: [
+      "src/client/coordination/group-scripts.test.ts",
+      "test/client/queue-operations.test.ts",
+      "test/client/worker.test.ts",
+    ],
   },
 };

@@ -142,7 +142,7 @@ test("a message over the limit, and more subscriptions than there may be, are re
   const tooLong = Buffer.alloc(limits.elementBytesMax + 1);
   assert.match(
     String(await client.call("publish", "a", tooLong)),
-    /^-TOO_LARGE an argument may have 67108864/,
+    /^-TOO_LARGE argument exceeds the limit of 67108864/,
   );
   for (let i = 0; i < limits.subscriptionsMax; i++)
     node.server.messages.join("channel", "a", { push() {}, destroy() {} });

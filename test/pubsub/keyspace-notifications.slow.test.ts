@@ -101,7 +101,7 @@ test("a member emits events only while there is a subscriber for them", async ()
     ["subscribe", "news"],
   ]) {
     await client.call(...words);
-    assert.equal(events.isHeard, false);
+    assert.equal(events.hasListeners, false);
   }
   for (const [begin, end, name] of [
     ["psubscribe", "punsubscribe", "*"],
@@ -109,13 +109,13 @@ test("a member emits events only while there is a subscriber for them", async ()
     ["subscribe", "unsubscribe", "__keyevent@0__:expired"],
   ] as const) {
     await client.call(begin, name);
-    assert.equal(events.isHeard, true, name);
+    assert.equal(events.hasListeners, true, name);
     await client.call(end, name);
-    assert.equal(events.isHeard, false, name);
+    assert.equal(events.hasListeners, false, name);
   }
   await client.call("subscribe", "__keyevent@0__:set");
   await client.call("config", "set", "notify-keyspace-events", "");
-  assert.equal(events.isHeard, false);
+  assert.equal(events.hasListeners, false);
 });
 
 test("a rolled-back transaction emits no events and no messages", async () => {

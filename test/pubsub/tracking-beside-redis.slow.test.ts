@@ -54,7 +54,7 @@ test("caches are invalidated when all data is replaced", async () => {
   await client.call("reset");
   await writer.call("set", "k", "2");
   assert.equal(await client.call("ping"), "PONG");
-  assert.equal(node.server.replica.store.events.isHeard, false);
+  assert.equal(node.server.replica.store.events.hasListeners, false);
 });
 
 test("over its limit, the tracking table invalidates the oldest keys", async () => {

@@ -50,7 +50,7 @@ for (const cause of allCauses) {
       run.store.run("RANGE", "PREFIX", "", "COUNT");
       using _ = lowerLimits(path === "slices" ? sliced : {});
       run.holdsLease = path === "read lease";
-      run.reads.isAtOnce = path === "sole voter";
+      run.reads.canReadLocally = path === "sole voter";
       run.passTtl();
       const replies = run.send(examples, run.holdsLease ? "lease" : "linearizable");
       replies();

@@ -105,7 +105,7 @@ test("only a read of its keys waits for an expired lease, also in mode lease", a
   const renewer = Object.assign(leader.client(), { readMode: "lease" });
   await until(() => {
     if (!renewer.isWaiting) void renewer.call("GET", "flag");
-    return durable.member.readLease!.isHeld && engine.isDue(durable.member.timeMs!);
+    return durable.member.readLease!.isValid && engine.isDue(durable.member.timeMs!);
   });
   const reply = reader.call("GET", "owner");
   for (const node of nodes) assert.equal(await node.client().call("GET", "flag"), bulk("on"));

@@ -30,7 +30,7 @@ async function responseOf(socket: Socket): Promise<string> {
 test("bodies are limited, and count as client memory while they arrive", async () => {
   await using node = await startNode({ restListen: 0, maxmemoryClients: "6mb" });
   const announced = begin(node, "POST /set/k", "content-length: 3000000\r\n");
-  assert.match(await responseOf(announced), /^HTTP\/1.1 413 .*may have 2097152 bytes/s);
+  assert.match(await responseOf(announced), /^HTTP\/1.1 413 .*limit of 2097152 bytes/s);
   const chunked = begin(node, "POST /set/k", "transfer-encoding: chunked\r\n");
   chunked.write(`${(3_000_000).toString(16)}\r\n${"x".repeat(3_000_000)}`);
   assert.match(await responseOf(chunked), /^HTTP\/1.1 413 /);

@@ -167,7 +167,7 @@ function withLongKey(command: Command, at: number): Buffer[] {
 const writesWithKeys = commands.filter(
   ({ isWrite, firstKey, isInternal }) => isWrite && firstKey > 0 && !isInternal,
 );
-const tooLong = `-TOO_LARGE a key may have ${limits.keyBytesMax} bytes`;
+const tooLong = `-TOO_LARGE key exceeds the limit of ${limits.keyBytesMax} bytes`;
 
 test("there are writes with keys", () => {
   assert.ok(writesWithKeys.length > 25, String(writesWithKeys.length));
@@ -211,13 +211,16 @@ test("a transaction over its limits is refused when it is queued", async () => {
   assert.equal(await client.call("SET", "t", value.subarray(0, room - 1024)), "QUEUED");
   assert.equal(
     await client.call("SET", "t", Buffer.alloc(4096)),
-    `-TOO_LARGE a transaction may have ${limits.transactionBytesMax} bytes`,
+    `-TOO_LARGE transaction exceeds the limit of ${limits.transactionBytesMax} bytes`,
   );
   assert.equal(await client.call("EXEC"), "-EXECABORT Transaction discarded because of previous errors.");
   await client.call("MULTI");
   for (let i = 0; i <= limits.transactionCommandsMax; i++) client.send("*2\r\n$3\r\nGET\r\n$1\r\nt\r\n");
   const replies = await client.replies(limits.transactionCommandsMax + 1);
-  assert.equal(replies.pop(), `-TOO_LARGE a transaction may have ${limits.transactionCommandsMax} commands`);
+  assert.equal(
+    replies.pop(),
+    `-TOO_LARGE transaction exceeds the limit of ${limits.transactionCommandsMax} commands`,
+  );
   assert.ok(replies.every((reply) => reply === "QUEUED"));
   assert.equal(await client.call("EXEC"), "-EXECABORT Transaction discarded because of previous errors.");
 });

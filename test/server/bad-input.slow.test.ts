@@ -97,7 +97,7 @@ mischief(
       if (!client.socket.write(piece)) await new Promise((resolve) => client.socket.once("drain", resolve));
     }
     client.send("\r\n");
-    const limit = `an argument may have ${limits.valueBytesMax} bytes, this one has ${size}`;
+    const limit = `argument exceeds the limit of ${limits.valueBytesMax} bytes: it has ${size}`;
     assert.equal(await client.reply(), `-TOO_LARGE ${limit}`);
     const growth = node.residentBytes - before;
     assert.ok(growth < size / 2, `${size} bytes were thrown away, and ${growth} kept`);
@@ -109,7 +109,7 @@ mischief("too many arguments are skipped and answered, and the connection stays 
   const { argumentsMax } = limits;
   const del = (keys: number): string => `*${keys + 1}\r\n$3\r\nDEL\r\n${"$1\r\n?\r\n".repeat(keys)}`;
   client.send(del(argumentsMax));
-  const limit = `a command may have ${argumentsMax} arguments, this one has ${argumentsMax + 1}`;
+  const limit = `command exceeds the limit of ${argumentsMax} arguments: it has ${argumentsMax + 1}`;
   assert.equal(await client.reply(), `-TOO_LARGE ${limit}`);
   client.send(del(argumentsMax - 1));
   assert.equal(await client.reply(), 0);
@@ -169,15 +169,15 @@ const badLines: readonly (readonly [line: string, reply: string])[] = [
   ["AUTH", "ERROR AUTH wants a password: AUTH password"],
   [
     `SET a ${"x".repeat(limits.textLineBytesMax)}`,
-    `ERROR TOO_LARGE a line may have ${limits.textLineBytesMax} bytes, RESP takes more`,
+    `ERROR TOO_LARGE line exceeds the limit of ${limits.textLineBytesMax} bytes: use RESP for longer ones`,
   ],
   [
     `GET ${"k".repeat(200_000)}`,
-    `ERROR TOO_LARGE a line may have ${limits.textLineBytesMax} bytes, RESP takes more`,
+    `ERROR TOO_LARGE line exceeds the limit of ${limits.textLineBytesMax} bytes: use RESP for longer ones`,
   ],
   [
     `SET ${"k".repeat(limits.keyBytesMax + 1 - 4)} v`,
-    `ERROR TOO_LARGE a line may have ${limits.textLineBytesMax} bytes, RESP takes more`,
+    `ERROR TOO_LARGE line exceeds the limit of ${limits.textLineBytesMax} bytes: use RESP for longer ones`,
   ],
 ];
 

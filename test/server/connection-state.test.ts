@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Engine } from "../../src/engine/engine.ts";
-import { encodeAbout } from "../../src/peers/about.ts";
+import { encodeMemberMetadata } from "../../src/peers/member-metadata.ts";
 import { sleep } from "../../src/platform/clock.ts";
 import { commands } from "../../src/protocol/commands/table.ts";
 import { ReplyError } from "../../src/protocol/reply.ts";
@@ -128,9 +128,9 @@ test("EXEC fails if a watched key was created and deleted again", async () => {
   assert.ok(member!.store.revision < otherNode.server.replica.store.revision);
   assert.deepEqual(await send("EXEC"), ["null"]);
   const { events } = node.server.replica.store;
-  assert.equal(events.isHeard, false);
+  assert.equal(events.hasListeners, false);
   await leaving("WATCH k; QUIT");
-  await until(() => !events.isHeard);
+  await until(() => !events.hasListeners);
 });
 
 test("a WATCH that gets MOVED aborts the next transaction, even if the member can execute it by then", async () => {
@@ -279,7 +279,7 @@ function voter(id: string): { id: string; isVoter: boolean; about: string } {
   return {
     id,
     isVoter: true,
-    about: encodeAbout({ client: "127.0.0.1:1", peer: "127.0.0.1:2", incarnation: "0".repeat(16) }),
+    about: encodeMemberMetadata({ client: "127.0.0.1:1", peer: "127.0.0.1:2", incarnation: "0".repeat(16) }),
   };
 }
 

@@ -21,7 +21,7 @@ const mixed: readonly (readonly [words: readonly string[], reply: string])[] = [
   [["GET", "a"], "$-1\r\n"],
   [
     ["SET", "k".repeat(limits.keyBytesMax + 1), "x"],
-    `-TOO_LARGE a key may have ${limits.keyBytesMax} bytes\r\n`,
+    `-TOO_LARGE key exceeds the limit of ${limits.keyBytesMax} bytes\r\n`,
   ],
   [["SELECT", "0"], "+OK\r\n"],
   [["MULTI"], "+OK\r\n"],

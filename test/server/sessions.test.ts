@@ -81,7 +81,7 @@ test("a command that is rejected without a sequence number is rejected with one,
   const refusals: readonly (readonly [readonly string[], RegExp])[] = [
     [["NOTHING"], /^-ERR unknown command 'NOTHING'/],
     [["SET", "k"], /^-ERR wrong number of arguments for 'set' command$/],
-    [["SET", longKey, "v"], /^-TOO_LARGE a key may have 65535 bytes$/],
+    [["SET", longKey, "v"], /^-TOO_LARGE key exceeds the limit of 65535 bytes$/],
     [["CONFIG", "NOTHING"], /^-ERR unknown subcommand 'NOTHING'. Try CONFIG HELP.$/],
     [["GET", "k"], /^-ERR 'get' does not write keys: send it without SESSION ID$/],
     [["PING"], /^-ERR 'ping' does not write keys/],

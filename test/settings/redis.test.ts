@@ -60,7 +60,7 @@ test("a directive that is not applied is reported, and no message shows a passwo
     ['dir $DIR; save ""', "warnings", /does not load dump.rdb/],
     ["dir $DIR; dbfilename x; appendfilename dump.rdb", "warnings", /does not load dump.rdb/],
     ["slave-priority 0", "warnings", /every voter can become the leader/],
-    ["proto-max-bulk-len 1gb", "warnings", /an argument may have 64 MiB/],
+    ["proto-max-bulk-len 1gb", "warnings", /argument is fixed at 64 MiB/],
     ["stream-node-max-entries 0", "warnings", /not applied.* between 1 and 100/],
     ["databases 1000", "warnings", /^databases \(main:1\) is lowered to 256/],
     ["slowlog-max-len 1000000", "warnings", /lowered to 100000,/],

@@ -8,7 +8,7 @@ import { GlideClusterClient, Logger } from "@valkey/valkey-glide";
 import { Cluster, Redis, type RedisOptions } from "ioredis";
 import { formatAddress } from "../../src/base/address.ts";
 import { KvClient } from "../../src/client/index.ts";
-import { clusterClientPortFor } from "../../src/peers/about.ts";
+import { clusterClientPortFor } from "../../src/peers/member-metadata.ts";
 import { keySlot } from "../../src/protocol/key-slot.ts";
 import type { Reply } from "../../src/protocol/reply.ts";
 import type { ShardOperation } from "../../src/protocol/shard-operation.ts";

@@ -266,11 +266,11 @@ test("a shard watches a missing key until the client's watch ends", async () => 
   const { events } = cluster.nodes.get("n1.1")!.replica.store;
   for (const ending of [["UNWATCH"], ["MULTI", "EXEC"], ["MULTI", "DISCARD"], ["RESET"], ["QUIT"]]) {
     using client = await cluster.client("n1");
-    await until(() => !events.isHeard);
+    await until(() => !events.hasListeners);
     await run(client, `WATCH ${b}`, `GET ${b}`);
-    assert.ok(events.isHeard);
+    assert.ok(events.hasListeners);
     await run(client, ...ending);
-    await until(() => !events.isHeard);
+    await until(() => !events.hasListeners);
   }
 });
 
@@ -280,7 +280,7 @@ test("EXEC fails after the link that watched a missing key was lost, even if WAT
   await run(client, `WATCH ${b}`);
   for (const [, id] of (await ask("n1.1", "CLIENT LIST")).matchAll(/^id=(\d+) .* name=kvorum-link /gm))
     await ask("n1.1", `CLIENT KILL ID ${id}`);
-  await until(() => !events.isHeard);
+  await until(() => !events.hasListeners);
   const attempt = [`WATCH ${b}`, "MULTI", `INCR ${b}`, "EXEC"];
   assert.equal((await run(client, ...attempt)).at(-1), null);
   assert.deepEqual((await run(client, ...attempt)).at(-1), [1]);

@@ -1,4 +1,4 @@
-import { decodeAbout } from "../../../src/peers/about.ts";
+import { decodeMemberMetadata } from "../../../src/peers/member-metadata.ts";
 import type { Member } from "../../../src/replica/member.ts";
 import { type Checker, type Violation, Violations } from "../../checkers/checker.ts";
 import type { HostedNode } from "./hosted-node.ts";
@@ -49,7 +49,7 @@ export class Directories implements Checker {
     const { group = 0, joinedAt = 0, incarnation } = identity;
     const { index = -1, configuration } = this.#memberships.get(group) ?? {};
     const own = configuration?.members
-      .map(({ about }) => decodeAbout(about))
+      .map(({ about }) => decodeMemberMetadata(about))
       .find((about) => about?.incarnation === incarnation);
     if (this.#canceled.has(own?.split ?? group)) return "canceled copy";
     // The parent usually removes the learners of a canceled split before their supervisors erase them.

@@ -58,7 +58,7 @@ export class Claims {
     return [...this.running, ...this.#abandoned.keys()];
   }
 
-  hold(id: string): Claim {
+  add(id: string): Claim {
     const claim = new Claim(id, this.#client.monotonicMs());
     this.#forgetAbandoned(claim.confirmedMs - 2 * this.#takeOverMs);
     this.#abandoned.delete(id);

@@ -59,7 +59,7 @@ export class Consumer<T> {
       while (!member.isStopped)
         for (const entry of await member.fetch(() => this.#nextEntries())) {
           if (member.isStopped) return;
-          const claim = member.claims.hold(entry.id);
+          const claim = member.claims.add(entry.id);
           yield { ...entry, done: () => this.#acknowledge(claim) };
           member.claims.abandon(claim);
         }

@@ -55,9 +55,9 @@ class Group {
     return this.store.run("EVAL", source, ...keys, "g", "me", takeOverMs, ...args).replaceAll('"', "");
   }
 
-  /** Executes `claimJobs` with three attempts per job. */
+  /** Executes `claimJobs` with three attempts per job. Omits the last two flags, which the tests of workers cover. */
   claim({ wanted = 10, seeksOverdue = 1, acceptsLast = 1, running = [] as string[] } = {}): string {
-    return this.run(claimJobs, wanted, 3, seeksOverdue, acceptsLast, ...running);
+    return this.run(claimJobs, wanted, 3, seeksOverdue, acceptsLast, ...running).replace(/, \d, \d]$/, "]");
   }
 
   /** The ID, owner, idle time and delivery count of each pending entry. */

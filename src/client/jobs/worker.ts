@@ -223,7 +223,7 @@ export class Worker<T> {
 
   #start(delivery: Delivery): void {
     const { claims } = this.#member;
-    const claim = claims.hold(delivery[0]);
+    const claim = claims.add(delivery[0]);
     this.#running.add(delivery);
     const attempt: Promise<void> = this.#attempt(delivery, claim)
       .catch(this.#onStoreError)

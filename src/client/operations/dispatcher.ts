@@ -21,13 +21,13 @@ import {
 import { linearizable } from "../options/consistency.ts";
 import type { Settings } from "../options/options.ts";
 import { aborts } from "./aborts.ts";
+import { CrossShardRunner } from "./cross-shard-runner.ts";
 import { Deadlines } from "./deadlines.ts";
 import type { Operation, Owner } from "./operation.ts";
 import { outcomeOf } from "./outcome.ts";
 import { Retries } from "./retries.ts";
 import type { Opening } from "./session.ts";
 import { ShardSessions } from "./shard-sessions.ts";
-import { Spanner } from "./spanner.ts";
 import type { Telemetry } from "./telemetry.ts";
 
 export interface DispatcherParts {
@@ -57,7 +57,7 @@ const crossShard =
  */
 export class Dispatcher implements Owner {
   readonly #parts: DispatcherParts;
-  readonly #spanner: Spanner;
+  readonly #crossShard: CrossShardRunner;
   readonly #deadlines: Deadlines;
   readonly #retries: Retries<Operation>;
   readonly #sessions: ShardSessions;
@@ -72,7 +72,7 @@ export class Dispatcher implements Owner {
     this.#parts = parts;
     this.#deadlines = new Deadlines(clock, stayAwake);
     this.#retries = new Retries(clock, (operation) => this.#begin(operation));
-    this.#spanner = new Spanner({
+    this.#crossShard = new CrossShardRunner({
       shards: parts.shards,
       database: parts.settings.database,
       random: parts.random,
@@ -115,7 +115,7 @@ export class Dispatcher implements Owner {
       operation.signal = signal;
       aborts.add(operation, signal);
     }
-    if (!this.#spanner.takes(operation)) this.#begin(operation);
+    if (!this.#crossShard.takes(operation)) this.#begin(operation);
   }
 
   /** Records that a node has acknowledged a write to any shard, sent over an acquired connection. */
@@ -357,7 +357,7 @@ export class Dispatcher implements Owner {
         break;
       case "final":
         // A split that this client does not know of may have separated the keys.
-        if (reply.code === "CROSSSLOT" && !operation.isInDoubt && this.#spanner.divides(operation))
+        if (reply.code === "CROSSSLOT" && !operation.isInDoubt && this.#crossShard.divides(operation))
           this.#sessions.release(operation);
         else operation.fail(operation.lastError);
     }

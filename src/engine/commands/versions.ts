@@ -1,6 +1,6 @@
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
-import { forEachWithin } from "../executor/within.ts";
+import { forEachNested } from "../executor/nested-commands.ts";
 import { commandsById } from "./index.ts";
 
 /**
@@ -9,7 +9,7 @@ import { commandsById } from "./index.ts";
  */
 export function newestWithin(command: Command, args: Arguments): { since: number; what: string } {
   let newest = { since: sinceOf(command), what: command.fullName };
-  forEachWithin(command, args, (each, eachArgs) => {
+  forEachNested(command, args, (each, eachArgs) => {
     if (sinceOf(each) > newest.since) newest = { since: sinceOf(each), what: each.fullName };
     for (const { since, areIn } of [commandsById[each.id]?.newArguments ?? []].flat())
       if (since > newest.since && areIn(eachArgs))

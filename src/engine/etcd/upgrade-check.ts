@@ -4,7 +4,7 @@ import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { type Spend, stepsPerLegacyOperation } from "../costs.ts";
 import { withoutPauses } from "../executor/long/budget.ts";
-import { forEachWithin } from "../executor/within.ts";
+import { forEachNested } from "../executor/nested-commands.ts";
 import type { State } from "../state/state.ts";
 import { holdsForKey, holdsForRange } from "./compare.ts";
 import { EtcdFault } from "./fault.ts";
@@ -23,7 +23,7 @@ import { WorkFault, WorkMeter } from "./work-meter.ts";
 export function etcdRefusalWhileUpgrading(state: State, command: Command, args: Arguments): string {
   if (state.rules.boundedEtcdRequests) return "";
   try {
-    forEachWithin(command, args, ({ fullName }, { bytes, start, end }) => {
+    forEachNested(command, args, ({ fullName }, { bytes, start, end }) => {
       if (fullName !== "etcd|put" && fullName !== "etcd|txn" && fullName !== "etcd|txndelete") return;
       const reader = new ProtobufReader().open(bytes, start[2]!, end[2]!);
       if (fullName === "etcd|put") checkKey(readPut(reader));

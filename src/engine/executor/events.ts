@@ -3,5 +3,5 @@ import type { Execution } from "./execution.ts";
 
 /** Sets the keyspace event for subsequent changes, for a command that emits more than one kind. */
 export function setEvent({ state: { changes } }: Execution, event: string): void {
-  if (changes.isHeard) changes.namedBy({ set: event, removed: defaultRemovalEvent });
+  if (changes.hasListeners) changes.setEventNames({ set: event, removed: defaultRemovalEvent });
 }

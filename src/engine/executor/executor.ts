@@ -19,9 +19,9 @@ import { Branch } from "./branch.ts";
 import type { Attempt, EngineCommand } from "./engine-command.ts";
 import type { CommandTable, Execution, NestedExecutor, Slice } from "./execution.ts";
 import { LegacyWriteMemory } from "./legacy-write-memory.ts";
+import { forEachNested } from "./nested-commands.ts";
 import { serveWaiters } from "./serving.ts";
 import { slotRefusal } from "./slot-check.ts";
-import { forEachWithin } from "./within.ts";
 import { heldWork, isCostly, isCostlyInTransaction, requestWork } from "./work.ts";
 import { WriteMemory } from "./write-memory.ts";
 
@@ -165,7 +165,7 @@ export class Executor implements NestedExecutor {
       const hasTime = budget.spend(steps, this.#extraWork(), isScript);
       if (!x.changed) return hasTime;
       changedDbs.push(db);
-      return hasTime && (isScript || this.#hold(command, args, steps));
+      return hasTime && (isScript || this.#charge(command, args, steps));
     });
     if (budget.limitsMemory) this.#memory.clear();
     x.draws = savedDraws;
@@ -184,7 +184,7 @@ export class Executor implements NestedExecutor {
       return isDone;
     }
     state.revision++;
-    if (changes.isHeard) changes.flush(state.revision, out);
+    if (changes.hasListeners) changes.flush(state.revision, out);
     changes.messages.end(true);
     for (const db of changedDbs) state.keyspaces[db]!.defragment();
     this.serveWaiters();
@@ -253,7 +253,7 @@ export class Executor implements NestedExecutor {
       const context = this.#context;
       // Set up the write's context again, since reads may have changed it after the last slice.
       context.revision = state.revision + 1;
-      if (state.changes.isHeard) state.changes.namedBy(this.table.changeNamesById[x.command.id]!);
+      if (state.changes.hasListeners) state.changes.setEventNames(this.table.changeNamesById[x.command.id]!);
       state.accesses.isShared = false;
       state.isWritingInSlices = true;
       context.isUndoable = true;
@@ -305,7 +305,7 @@ export class Executor implements NestedExecutor {
       x.changed &&
       stepsUsed <= steps &&
       !this.table.isTransactionById[command.id] &&
-      !this.#hold(command, args, stepsUsed)
+      !this.#charge(command, args, stepsUsed)
     )
       stepsUsed = Number.POSITIVE_INFINITY;
     stepsUsed += this.#extraWork();
@@ -384,7 +384,7 @@ export class Executor implements NestedExecutor {
     if (pages.leastLeft - promised >= pagesAmple(pages)) return true;
     const demand = this.#demand;
     demand.clear(this.scriptPagesMax);
-    forEachWithin(command, args, (each, innerArgs) => {
+    forEachNested(command, args, (each, innerArgs) => {
       const allocates = this.table.commandsById[each.id]?.allocates;
       if (allocates !== undefined) demand.add(allocates, each, innerArgs);
     });
@@ -398,11 +398,11 @@ export class Executor implements NestedExecutor {
   }
 
   /** Charges the running transaction for the memory of a write that took `steps`. Returns false if it holds too much. */
-  #hold(command: Command, args: Arguments, steps: number): boolean {
+  #charge(command: Command, args: Arguments, steps: number): boolean {
     const { state } = this;
     if (!state.isInTransaction) return true;
     const { allocates } = this.table.commandsById[command.id]!;
-    if (!state.budget.hold(heldWork(command, args, steps, allocates))) return false;
+    if (!state.budget.charge(heldWork(command, args, steps, allocates))) return false;
     return !state.budget.limitsMemory || this.#memory.charge(this.#execution, steps, allocates);
   }
 
@@ -425,7 +425,7 @@ export class Executor implements NestedExecutor {
       this.#run(command, args, db, out);
       steps += x.work;
     }
-    if (!budget.holdPages(heldWork(command, args, steps, allocates))) x.work = Number.POSITIVE_INFINITY;
+    if (!budget.chargePages(heldWork(command, args, steps, allocates))) x.work = Number.POSITIVE_INFINITY;
   }
 
   #run(command: Command, args: Arguments, db: number, out: ReplyWriter): void {
@@ -454,14 +454,14 @@ export class Executor implements NestedExecutor {
     x.work = 0;
     x.extraWork = 0;
     out.bulkBytes = 0;
-    if (changes.isHeard) changes.namedBy(this.table.changeNamesById[command.id]!);
+    if (changes.hasListeners) changes.setEventNames(this.table.changeNamesById[command.id]!);
     accesses.isShared = !command.isWrite;
   }
 
   #finishWrite(db: number, by: ReplyWriter = this.#execution.out): void {
     const { state } = this;
     state.revision++;
-    if (state.changes.isHeard) state.changes.flush(state.revision, by);
+    if (state.changes.hasListeners) state.changes.flush(state.revision, by);
     state.keyspaces[db]!.defragment();
   }
 

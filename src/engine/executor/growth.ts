@@ -41,9 +41,9 @@ export class Growth {
    * the keys of a script. A script can also write keys that it does not declare, so the keys of each later command
    * that copies data become `unknown` too.
    */
-  readonly #incomingBytes = new Float32Array(2 ** hashBits);
-  /** The indexes at which `#incomingBytes` is not 0. */
-  readonly #incomingHashes: number[] = [];
+  readonly #inboundBytes = new Float32Array(2 ** hashBits);
+  /** The indexes at which `#inboundBytes` is not 0. */
+  readonly #inboundHashes: number[] = [];
 
   constructor(state: State, table: CommandTable) {
     this.#state = state;
@@ -67,8 +67,8 @@ export class Growth {
     this.#longestBytes = 0;
     this.#hasMoves = false;
     this.#deliveredBytes = 0;
-    for (const hash of this.#incomingHashes) this.#incomingBytes[hash] = 0;
-    this.#incomingHashes.length = 0;
+    for (const hash of this.#inboundHashes) this.#inboundBytes[hash] = 0;
+    this.#inboundHashes.length = 0;
     this.#hasScripts = false;
     this.#hasGroupChanges = false;
   }
@@ -117,7 +117,7 @@ export class Growth {
       case "sketch":
         return this.#ofSketch(keyspace, args);
       case "element":
-        this.#addIncoming(args, 2, unknown);
+        this.#addInbound(args, 2, unknown);
         return 0;
       case "denseSketch":
         return this.#creates(denseSketchBytes);
@@ -125,10 +125,10 @@ export class Growth {
       case "move":
         this.#hasMoves = true;
         this.#creates(storedBytesAt(keyspace, args, 1));
-        this.#addIncoming(
+        this.#addInbound(
           args,
           command.growth === "move" ? 1 : 2,
-          isStreamAt(keyspace, args) ? unknown : this.#incomingAt(args, 1),
+          isStreamAt(keyspace, args) ? unknown : this.#inboundAt(args, 1),
         );
         return 0;
       case "library":
@@ -175,9 +175,9 @@ export class Growth {
       const added = args.end[Math.min(key + step, args.count) - 1]! - args.end[key]! + numberGrowthMax;
       const repeats = repeatsMax(args.bytes, args.start[key + 1]!, args.end[key + 1]!);
       if (repeats > 0) {
-        const before = size + this.#largestBytes + this.#requestBytes + this.#incomingAt(args, key) + bytes;
+        const before = size + this.#largestBytes + this.#requestBytes + this.#inboundAt(args, key) + bytes;
         const growth = Math.min(before * added * repeats, this.#state.limits.documentBytesMax);
-        this.#addIncoming(args, key, growth + this.#incomingAt(args, key));
+        this.#addInbound(args, key, growth + this.#inboundAt(args, key));
         bytes += growth;
       } else if (handle !== 0 && size + added > arena.capacityOf(handle)) bytes += size / 4;
     }
@@ -208,7 +208,7 @@ export class Growth {
   #ofResult(command: Command, args: Arguments, keyspace: Keyspace, factor: number): number {
     let storedBytes = 0;
     let pendingBytes = 0;
-    let hasIncoming = false;
+    let hasInbound = false;
     const targets: number[] = [];
     for (const spec of keySpecsOf(command)) {
       for (const at of keyPositions(spec, args, 0) ?? []) {
@@ -216,18 +216,18 @@ export class Growth {
           targets.push(at);
           continue;
         }
-        const incomingBytes = this.#incomingAt(args, at);
-        if (incomingBytes === unknown || (this.#hasScripts && this.#hasMoves)) return unknown;
-        if (this.#hasScripts) this.#addIncoming(args, at, unknown);
-        hasIncoming ||= incomingBytes > 0;
+        const inboundBytes = this.#inboundAt(args, at);
+        if (inboundBytes === unknown || (this.#hasScripts && this.#hasMoves)) return unknown;
+        if (this.#hasScripts) this.#addInbound(args, at, unknown);
+        hasInbound ||= inboundBytes > 0;
         storedBytes += storedBytesAt(keyspace, args, at);
-        pendingBytes += Math.max(this.#largestBytes, incomingBytes);
+        pendingBytes += Math.max(this.#largestBytes, inboundBytes);
       }
     }
     const bytes = this.#creates(storedBytes) + pendingBytes;
-    for (const at of targets) this.#addIncoming(args, at, this.#hasScripts ? unknown : bytes);
+    for (const at of targets) this.#addInbound(args, at, this.#hasScripts ? unknown : bytes);
     // Incoming bytes exclude the factor, which would otherwise compound along a chain of results.
-    return (hasIncoming ? resultFactor : factor) * (bytes + this.#requestBytes);
+    return (hasInbound ? resultFactor : factor) * (bytes + this.#requestBytes);
   }
 
   /**
@@ -242,7 +242,7 @@ export class Growth {
     const mayRewind = this.#hasGroupChanges || this.#hasScripts;
     let bytes = resultFactor * (this.#largestBytes + this.#requestBytes);
     for (let at = firstKey; at < firstKey + streams; at++) {
-      if (this.#incomingAt(args, at) > 0) bytes = unknown;
+      if (this.#inboundAt(args, at) > 0) bytes = unknown;
       else bytes += undeliveredAt(keyspace, args, at, mayRewind ? undefined : groupAt) * pendingEntryBytes;
     }
     return consumerBytes + Math.min(bytes, (this.#state.limits.deliveredMax + streams) * pendingEntryBytes);
@@ -256,22 +256,22 @@ export class Growth {
       return 0;
     this.#hasScripts = true;
     const keysEnd = Math.min(at + 3 + parseKeyCount(args, at + 2), args.count);
-    for (let i = at + 3; i < keysEnd; i++) this.#addIncoming(args, i, unknown);
+    for (let i = at + 3; i < keysEnd; i++) this.#addInbound(args, i, unknown);
     this.#creates(bytes);
     return this.#largestBytes;
   }
 
-  #incomingAt(args: Arguments, index: number): number {
-    return this.#incomingBytes[hashOfKey(args, index)]!;
+  #inboundAt(args: Arguments, index: number): number {
+    return this.#inboundBytes[hashOfKey(args, index)]!;
   }
 
   /** Records that a pending write may replace the value of the key at `index` with `bytes` from other keys. */
-  #addIncoming(args: Arguments, index: number, bytes: number): void {
+  #addInbound(args: Arguments, index: number, bytes: number): void {
     const hash = hashOfKey(args, index);
-    const before = this.#incomingBytes[hash]!;
+    const before = this.#inboundBytes[hash]!;
     if (bytes <= before) return;
-    if (before === 0) this.#incomingHashes.push(hash);
-    this.#incomingBytes[hash] = bytes;
+    if (before === 0) this.#inboundHashes.push(hash);
+    this.#inboundBytes[hash] = bytes;
   }
 
   /** Records that a pending write may create a value of this size, and returns the size. */

@@ -29,7 +29,7 @@ export class LegacyWriteMemory {
       !copiesAcrossDatabases(x.command)
     )
       bytes = this.#bytesOfKeys(x, bytes, allocates === "result" && x.command.denyOom);
-    return budget.holdMemory(Math.ceil(bytes * slotFactor), Math.max(keys, 1));
+    return budget.chargeMemory(Math.ceil(bytes * slotFactor), Math.max(keys, 1));
   }
 
   /** Returns the bytes to charge for the keys that a command writes. `isRebuilt`: it has replaced their values. */

@@ -2,7 +2,7 @@ import { Arguments } from "../../protocol/arguments.ts";
 import { sessionPrefixLength } from "../../protocol/commands/families/session.ts";
 import { readWholeCommand } from "../../protocol/whole-command.ts";
 import { batchHeaderBytes } from "./batch.ts";
-import { isNumbered, isTransactionAt, transactionKeyword } from "./item-words.ts";
+import { isNumbered, isTransactionAt, transactionKeyword } from "./log-keywords.ts";
 import type { Watched } from "./transaction.ts";
 
 /** A command in a log entry, as it was sent. `words` holds its arguments as views of the entry's payload. */

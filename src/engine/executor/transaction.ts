@@ -6,7 +6,7 @@ import type { Command } from "../../protocol/commands/definition.ts";
 import { commandOf } from "../../protocol/commands/table.ts";
 import { writeNumber, writeText } from "../../protocol/text-bytes.ts";
 import { readWholeCommand } from "../../protocol/whole-command.ts";
-import { transactionKeyword } from "./item-words.ts";
+import { transactionKeyword } from "./log-keywords.ts";
 
 /** A watched key and its revision at the time of WATCH (0 if it did not exist). */
 export interface Watched {

@@ -46,7 +46,7 @@ export class WriteMemory {
     // Most transactions are far below the budget, and need no lookups.
     else if (budget.bytesLeft - bytes < limits.heldBytesMax * preciseBelowShare)
       bytes = this.#measure(x, keys, bytesMax, allocates);
-    if (this.#addedBytes <= limits.workingBytesMax) return budget.holdMemory(Math.ceil(bytes), 0);
+    if (this.#addedBytes <= limits.workingBytesMax) return budget.chargeMemory(Math.ceil(bytes), 0);
     budget.abortForMemory();
     return false;
   }

@@ -27,7 +27,7 @@ export const pubsubQueries: ReadonlyMap<string, (call: ScriptCall) => void> = ne
 export function publish({ state, args, out }: ScriptCall, kind: "channel" | "shard"): void {
   spend(stepsPerMessage);
   // A queued message has three times as many objects as a changed key.
-  if (!state.budget.hold(stepsPerMessage + 2 * args.to) || !state.budget.holdMemory(2 * args.to, 3))
+  if (!state.budget.charge(stepsPerMessage + 2 * args.to) || !state.budget.chargeMemory(2 * args.to, 3))
     throw new Exhausted();
   const channel = args.copyOf(1);
   state.changes.messages.add({ kind, channel, message: args.copyOf(2) });

@@ -54,15 +54,15 @@ const numberSign = 0x23;
 /** Matches a shebang line that declares the flag `no-writes`. */
 const readOnlyHead = /^#![^\n]*[=,]no-writes[,\s]/;
 
-function isReading(state: State, { script: namedBy, flags }: Command, script: string): boolean {
+function isReading(state: State, { script: reference, flags }: Command, script: string): boolean {
   // An unknown function is routed as a write: it may be defined in a log entry that this member has not
   // applied yet.
-  if (namedBy === "function")
+  if (reference === "function")
     return (
       flags.includes("readonly") || state.functions.find(script)?.info.flags.includes("no-writes") === true
     );
-  const name = namedBy === "text" ? nameOfScript(script) : script.toLowerCase();
-  if (namedBy === "text" && !state.scripts.has(name)) return false;
+  const name = reference === "text" ? nameOfScript(script) : script.toLowerCase();
+  if (reference === "text" && !state.scripts.has(name)) return false;
   return (
     flags.includes("readonly") || scriptPrograms.find(name, rulesOf(state))?.flags.has("no-writes") === true
   );

@@ -60,7 +60,7 @@ export interface ChangeNames {
 }
 
 /**
- * Notifies listeners of changed keys. Without listeners, a change costs only a check of `isHeard`; with
+ * Notifies listeners of changed keys. Without listeners, a change costs only a check of `hasListeners`; with
  * listeners, it allocates one object per changed key. The flow of events:
  *
  *     handler ──► Keyspace ──► set, removed … ──► pending ──► flush, with the revision ──► listeners
@@ -68,7 +68,7 @@ export interface ChangeNames {
  */
 export class Changes {
   /** Whether there is a listener. The engine and the keyspaces report changes only then. */
-  isHeard = false;
+  hasListeners = false;
   /** Called for each key that a command wanted to read and did not find. */
   onMiss: ((miss: Miss) => void) | undefined;
   /** Called when the pending changes are discarded, because their transaction was rolled back. */
@@ -101,15 +101,15 @@ export class Changes {
   /** Calls `listener` with all changes from now on. Returns a function that removes it. */
   listen(listener: ChangeListener): () => void {
     this.#listeners.add(listener);
-    this.isHeard = true;
+    this.hasListeners = true;
     return () => {
       this.#listeners.delete(listener);
-      this.isHeard = this.#listeners.size > 0;
+      this.hasListeners = this.#listeners.size > 0;
     };
   }
 
   /** Sets the event names for the changes that follow. The engine calls this before each command. */
-  namedBy(names: ChangeNames): void {
+  setEventNames(names: ChangeNames): void {
     this.#names = names;
   }
 
@@ -154,7 +154,7 @@ export class Changes {
    * key may have changed; the individual changes since the last report are not reported.
    */
   replaced(revision: number, databases: number = limits.databases): void {
-    if (!this.isHeard) return;
+    if (!this.hasListeners) return;
     for (let db = 0; db < databases; db++) this.database(db, "replaced");
     this.flush(revision);
   }

@@ -62,7 +62,7 @@ export class Databases {
     this.#saveMapping();
     // A keyspace that the running transaction created is not needed for an undo, so it can be cleared.
     this.#empty(keyspace, this.#before?.includes(keyspace) === true);
-    if (changes.isHeard) changes.database(db, "flushdb");
+    if (changes.hasListeners) changes.database(db, "flushdb");
     waiters.databaseChanged(db);
     return true;
   }
@@ -80,7 +80,7 @@ export class Databases {
     this.#assign(other, first);
     this.#assign(one, second);
     for (const db of [first, second]) {
-      if (changes.isHeard) changes.database(db, "swapdb");
+      if (changes.hasListeners) changes.database(db, "swapdb");
       waiters.databaseChanged(db);
     }
     return true;

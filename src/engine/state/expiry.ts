@@ -52,7 +52,7 @@ export class Expiry {
       removed += fields || 1;
       if (movedBytes < movedBytesMax) movedBytes += first.defragment();
     }
-    if (this.#changes.isHeard) this.#changes.namedBy(leaseExpired);
+    if (this.#changes.hasListeners) this.#changes.setEventNames(leaseExpired);
     // Leases and their keys have rows in two system tables, so they count extra toward the limit.
     for (let ended = 1; ended > 0 && removed < limit; removed += 2 * ended)
       ended = this.#leases.expireFirst(this.#keyspaces);
@@ -63,7 +63,7 @@ export class Expiry {
   removeFields(keyspace: Keyspace, limit: number): number {
     const { earliest } = keyspace.expiring;
     if (earliest > keyspace.context.now || earliest >= keyspace.deadlines.earliest) return 0;
-    if (this.#changes.isHeard) this.#changes.namedBy(fieldsExpired);
+    if (this.#changes.hasListeners) this.#changes.setEventNames(fieldsExpired);
     return removeExpiredFields(keyspace, limit);
   }
 

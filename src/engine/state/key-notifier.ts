@@ -44,7 +44,7 @@ export class KeyNotifier implements KeyObserver {
   get isActive(): boolean {
     const { db, candidates } = this.#keyspace;
     return (
-      this.#changes.isHeard ||
+      this.#changes.hasListeners ||
       this.#hasHistory() ||
       this.#leases.hasKeysIn(db) ||
       candidates !== undefined ||
@@ -54,7 +54,7 @@ export class KeyNotifier implements KeyObserver {
 
   created(handle: number): void {
     if (this.#hasHistory()) this.#history.creates(this.#keyspace, handle);
-    if (this.#changes.isHeard) this.#changes.set(this.#keyspace, handle, true);
+    if (this.#changes.hasListeners) this.#changes.set(this.#keyspace, handle, true);
   }
 
   updating(handle: number, delta?: Buffer): void {
@@ -101,7 +101,7 @@ export class KeyNotifier implements KeyObserver {
 
   /** Whether listeners are told of a change. The new owner reports on a key that a split has moved. */
   #isReported(handle: number): boolean {
-    return this.#changes.isHeard && !this.#shard.isForeign(this.#keyspace, handle);
+    return this.#changes.hasListeners && !this.#shard.isForeign(this.#keyspace, handle);
   }
 
   #detachFromLease(handle: number): void {

@@ -320,7 +320,7 @@ export class State {
     this.history.beginEntry();
     const removed = this.isDue(context.now) ? this.expiry.remove(limit) : 0;
     if (removed > 0) this.revision++;
-    if (this.changes.isHeard) this.changes.flush(this.revision);
+    if (this.changes.hasListeners) this.changes.flush(this.revision);
     this.writeTimes.record(this.revision, context.now);
     this.maintain();
     this.longArguments.expire();

@@ -2,11 +2,11 @@ import { limits } from "../../base/limits.ts";
 import type { StreamHandler as SocketHandler, Stream } from "../../platform/net/net.ts";
 import type { OutputPool } from "../../protocol/output-pool.ts";
 import { FrameError, type FrameHandler, FrameReader } from "./frame-reader.ts";
+import { FrameWriter, initialWindow, windowMax } from "./frame-writer.ts";
 import { errorCodes, flags, frameTypes, settingIds } from "./frames.ts";
 import { HeaderBlock } from "./header-block.ts";
 import { HpackDecoder, tableBytesMax } from "./hpack.ts";
 import { HpackError } from "./huffman.ts";
-import { initialWindow, Outlet, windowMax } from "./outlet.ts";
 import { Http2Stream, nullHandler, type StreamHandler } from "./stream.ts";
 
 /** The services that an HTTP/2 connection needs from its server. */
@@ -41,7 +41,7 @@ export class Http2Connection implements SocketHandler, FrameHandler {
   readonly #host: Http2Host;
   readonly #frames = new FrameReader();
   readonly #fields = new HpackDecoder();
-  readonly #outlet: Outlet;
+  readonly #writer: FrameWriter;
   readonly #streams = new Map<number, Http2Stream>();
   readonly #over = (stream: Http2Stream): void => void this.#streams.delete(stream.id);
   readonly #header = new HeaderBlock();
@@ -64,7 +64,7 @@ export class Http2Connection implements SocketHandler, FrameHandler {
   constructor(socket: Stream, host: Http2Host) {
     this.#socket = socket;
     this.#host = host;
-    this.#outlet = new Outlet(socket, host.outputPool, {
+    this.#writer = new FrameWriter(socket, host.outputPool, {
       flushSoon: () => host.flushSoon(this),
       congestionChanged: () => host.congestionChanged?.(this),
       overflowed: () => this.#fail(notReading()),
@@ -107,17 +107,17 @@ export class Http2Connection implements SocketHandler, FrameHandler {
 
   /** Whether so much output is queued that no further reads should be executed for the client. */
   get isCongested(): boolean {
-    return this.#outlet.isCongested;
+    return this.#writer.isCongested;
   }
 
   /** The amounts of queued and sent output. */
-  get output(): Readonly<Pick<Outlet, "queuedBytes" | "largestBytes" | "sentBytes">> {
-    return this.#outlet;
+  get output(): Readonly<Pick<FrameWriter, "queuedBytes" | "largestBytes" | "sentBytes">> {
+    return this.#writer;
   }
 
   /** Ends a congested connection whose client has read nothing for too long. Call it periodically. */
   checkProgress(nowMs: number): void {
-    const { isCongested, sentBytes } = this.#outlet;
+    const { isCongested, sentBytes } = this.#writer;
     if (!isCongested || sentBytes !== this.#progress?.sentBytes)
       this.#progress = isCongested ? { sentBytes, atMs: nowMs } : undefined;
     else if (!this.#isBroken && nowMs - this.#progress.atMs > limits.etcdStalledMsMax)
@@ -145,8 +145,8 @@ export class Http2Connection implements SocketHandler, FrameHandler {
   /** Writes pending frames to the socket, as far as flow control allows. */
   flush(): void {
     if (this.#isGone) return;
-    this.#outlet.flush();
-    const { unsentBytes } = this.#outlet;
+    this.#writer.flush();
+    const { unsentBytes } = this.#writer;
     const unsentMax = this.#host.isUnauthenticated?.()
       ? limits.outputHighWaterBytes
       : limits.http2UnsentBytesMax;
@@ -198,10 +198,10 @@ export class Http2Connection implements SocketHandler, FrameHandler {
       : limits.http2StreamsMax;
     if (this.#isClosing || this.#streams.size >= streamsMax) {
       this.#fields.decode(bytes, from, to, nullHandler);
-      this.#outlet.number(frameTypes.reset, id, errorCodes.refused);
+      this.#writer.number(frameTypes.reset, id, errorCodes.refused);
       return;
     }
-    const stream = new Http2Stream(id, this.#outlet, this.#over);
+    const stream = new Http2Stream(id, this.#writer, this.#over);
     stream.handler = this.#host.accept(stream);
     this.#streams.set(id, stream);
     this.#fields.decode(bytes, from, to, stream.handler);
@@ -236,14 +236,14 @@ export class Http2Connection implements SocketHandler, FrameHandler {
    */
   #replenishWindow(id: number, receivedBytes: number): number {
     if (receivedBytes < limits.http2WindowBytes / 2) return receivedBytes;
-    this.#outlet.number(frameTypes.windowUpdate, id, receivedBytes);
+    this.#writer.number(frameTypes.windowUpdate, id, receivedBytes);
     return 0;
   }
 
   #allow(id: number, bytes: number): void {
     if (bytes === 0) throw new FrameError(errorCodes.protocol, "an empty window update");
     // Ignore updates for unknown streams: the client may not know yet that a stream has closed.
-    const isValid = id === 0 ? this.#outlet.allow(bytes) : (this.#streams.get(id)?.allow(bytes) ?? true);
+    const isValid = id === 0 ? this.#writer.allow(bytes) : (this.#streams.get(id)?.allow(bytes) ?? true);
     if (!isValid) throw new FrameError(errorCodes.flowControl, "a window that is too large");
   }
 
@@ -261,23 +261,23 @@ export class Http2Connection implements SocketHandler, FrameHandler {
     if ((to - from) % 6 !== 0) throw new FrameError(errorCodes.frameSize, "settings of a wrong length");
     for (let at = from; at < to; at += 6) {
       const [setting, window] = [bytes.readUInt16BE(at), bytes.readUInt32BE(at + 2)];
-      if (setting === settingIds.table && window < tableBytesMax) this.#outlet.known.forbid();
+      if (setting === settingIds.table && window < tableBytesMax) this.#writer.known.forbid();
       if (setting !== settingIds.window) continue;
       if (window > windowMax) throw new FrameError(errorCodes.flowControl, "a window that is too large");
-      this.#outlet.streamWindow = window;
+      this.#writer.streamWindow = window;
       this.#hasNewWindow = true;
     }
-    this.#outlet.frame(frameTypes.settings, flags.ack, 0, 0);
+    this.#writer.frame(frameTypes.settings, flags.ack, 0, 0);
   }
 
   #ping(flagBits: number, bytes: Buffer, from: number, to: number): void {
     if (flagBits & flags.ack) return;
     if (to - from !== 8) throw new FrameError(errorCodes.frameSize, "a ping of a wrong length");
-    this.#outlet.frame(frameTypes.ping, flags.ack, 0, 8).bytes(bytes, from, to);
+    this.#writer.frame(frameTypes.ping, flags.ack, 0, 8).bytes(bytes, from, to);
   }
 
   #sendInitialSettings(): void {
-    const out = this.#outlet.frame(frameTypes.settings, 0, 0, 18);
+    const out = this.#writer.frame(frameTypes.settings, 0, 0, 18);
     for (const [id, value] of [
       [settingIds.streams, limits.http2StreamsMax],
       [settingIds.window, limits.http2WindowBytes],
@@ -286,11 +286,11 @@ export class Http2Connection implements SocketHandler, FrameHandler {
       out.uint16(id);
       out.uint32(value);
     }
-    this.#outlet.number(frameTypes.windowUpdate, 0, limits.http2WindowBytes - initialWindow);
+    this.#writer.number(frameTypes.windowUpdate, 0, limits.http2WindowBytes - initialWindow);
   }
 
   #goAway(code: number, reason: string): void {
-    const out = this.#outlet.frame(frameTypes.goAway, 0, 0, 8 + reason.length);
+    const out = this.#writer.frame(frameTypes.goAway, 0, 0, 8 + reason.length);
     out.uint32(this.#lastId);
     out.uint32(code);
     const text = Buffer.from(reason, "latin1");

@@ -42,7 +42,7 @@ export const errorCodes = {
 } as const;
 
 /** Buffers the outgoing frames of one connection. */
-export class FrameWriter {
+export class FrameBuffer {
   /** The buffered frames are in buffer[0, length). */
   buffer: Buffer = none;
   length = 0;

@@ -1,9 +1,9 @@
 import { Fifo } from "../../base/fifo.ts";
 import { copyForQueue } from "../../base/memory/allocations.ts";
+import { type FrameWriter, windowMax } from "./frame-writer.ts";
 import { flags, framePayloadMax, frameTypes } from "./frames.ts";
 import type { Fields } from "./hpack.ts";
 import type { Header } from "./known-fields.ts";
-import { type Outlet, windowMax } from "./outlet.ts";
 
 /** Receives what a client sends on one stream: the header fields, then `opened`, then the body. */
 export interface StreamHandler extends Fields {
@@ -34,11 +34,11 @@ export class Http2Stream {
   /** The number of queued bytes not yet sent. */
   waitingBytes = 0;
 
-  readonly #outlet: Outlet;
+  readonly #writer: FrameWriter;
   readonly #over: (stream: Http2Stream) => void;
   /**
    * The bytes granted by WINDOW_UPDATE frames minus the bytes sent. The stream's window is this plus
-   * `Outlet.streamWindow`.
+   * `FrameWriter.streamWindow`.
    */
   #credit = 0;
   /** The queued body chunks. `#sent` bytes of the first one have been sent. */
@@ -49,15 +49,15 @@ export class Http2Stream {
   #hasEnded = false;
 
   /** `over` is called when the response is complete. */
-  constructor(id: number, outlet: Outlet, over: (stream: Http2Stream) => void) {
+  constructor(id: number, writer: FrameWriter, over: (stream: Http2Stream) => void) {
     this.id = id;
-    this.#outlet = outlet;
+    this.#writer = writer;
     this.#over = over;
   }
 
   /** Sends the response header. */
   respond(header: Header): void {
-    if (!this.#hasEnded) this.#outlet.header(this.id, header, flags.endHeaders);
+    if (!this.#hasEnded) this.#writer.header(this.id, header, flags.endHeaders);
   }
 
   /**
@@ -74,7 +74,7 @@ export class Http2Stream {
     if (this.#hasEnded) return false;
     this.#waiting ??= new Fifo();
     this.#waiting.push(part);
-    this.#outlet.waits(this);
+    this.#writer.waits(this);
     this.#wait(to - at, 1);
     return false;
   }
@@ -93,13 +93,13 @@ export class Http2Stream {
     this.#wait(-this.waitingBytes, -(this.#waiting?.size ?? 0));
     this.#waiting = undefined;
     this.#last = undefined;
-    this.#outlet.forget(this);
+    this.#writer.forget(this);
   }
 
   /** Applies a WINDOW_UPDATE for this stream. Returns false if the window exceeds the protocol's maximum. */
   allow(bytes: number): boolean {
     this.#credit += bytes;
-    if (this.waitingBytes > 0) this.#outlet.waits(this);
+    if (this.waitingBytes > 0) this.#writer.waits(this);
     return this.#window() <= windowMax;
   }
 
@@ -125,9 +125,9 @@ export class Http2Stream {
   #send(bytes: Buffer, from: number, to: number): number {
     let at = from;
     while (at < to) {
-      const size = Math.min(to - at, framePayloadMax, this.#window(), this.#outlet.sendableBytes);
+      const size = Math.min(to - at, framePayloadMax, this.#window(), this.#writer.sendableBytes);
       if (size <= 0) break;
-      this.#outlet.body(this.id, bytes, at, at + size);
+      this.#writer.body(this.id, bytes, at, at + size);
       this.#credit -= size;
       at += size;
     }
@@ -136,18 +136,18 @@ export class Http2Stream {
 
   /** The stream's flow-control window. It can be negative after the client lowers its initial window size. */
   #window(): number {
-    return this.#outlet.streamWindow + this.#credit;
+    return this.#writer.streamWindow + this.#credit;
   }
 
   #wait(bytes: number, parts: number): void {
     this.waitingBytes += bytes;
-    this.#outlet.hold(bytes + parts * partOverheadBytes, this.waitingBytes);
+    this.#writer.charge(bytes + parts * partOverheadBytes, this.waitingBytes);
   }
 
   #finish(header: Header): void {
-    this.#outlet.header(this.id, header, flags.endHeaders | flags.endStream);
+    this.#writer.header(this.id, header, flags.endHeaders | flags.endStream);
     // Tell the client to stop sending the request, since the response is complete.
-    if (!this.hasClientEnded) this.#outlet.number(frameTypes.reset, this.id, 0);
+    if (!this.hasClientEnded) this.#writer.number(frameTypes.reset, this.id, 0);
     this.#over(this);
   }
 }

@@ -1,7 +1,7 @@
 import { type Address, formatAddress, parseAddress } from "../../base/address.ts";
 import { KvorumError } from "../../base/errors.ts";
 import { rulesAt } from "../../engine/version.ts";
-import { encodeAbout } from "../../peers/about.ts";
+import { encodeMemberMetadata } from "../../peers/member-metadata.ts";
 import { isEncrypted } from "../../platform/net/tls-port.ts";
 import type { Random } from "../../platform/random.ts";
 import type { Change } from "../../raft/configuration.ts";
@@ -52,7 +52,7 @@ export function clusterService(
         throw peerExists;
       const { assignedEtcdIds } = rulesAt(server.replica.store.version);
       const id = freeId(members().map((member) => member.id));
-      const about = encodeAbout({
+      const about = encodeMemberMetadata({
         peer: formatAddress(peer),
         client: formatAddress(clientOf(peer)),
         incarnation: "",

@@ -203,7 +203,7 @@ export class WatchStream implements RequestStream {
   /** Returns the error if another watch would exceed a limit, or "". */
   #limitRefusal(range: KeyRange): string {
     if (this.#watches.size >= limits.etcdWatchesMax)
-      return `etcdserver: too many requests: a stream may have ${limits.etcdWatchesMax} watches`;
+      return `etcdserver: too many requests: stream exceeds the limit of ${limits.etcdWatchesMax} watches`;
     const refusal = this.#host.watches.memory.refusalOf(this.#call.client, range);
     return refusal && `etcdserver: ${refusal}`;
   }

@@ -138,7 +138,7 @@ function addArray(server: ServerContext, call: Call, array: number): void {
   if (count > server.ownLimits.argumentsMax)
     throw new HttpError(
       413,
-      `TOO_LARGE a command may have ${server.ownLimits.argumentsMax} arguments: use several commands`,
+      `TOO_LARGE command exceeds the limit of ${server.ownLimits.argumentsMax} arguments: use several commands`,
     );
   meter.steps += count * stepsPerArgument;
   if (meter.steps > limits.restParseWorkMax) throw tooManyValues;
@@ -192,7 +192,7 @@ function invalid(message: string): HttpError {
 
 const tooManyCommands = new HttpError(
   413,
-  `TOO_LARGE a request may have ${limits.restCommandsMax} commands: use several requests`,
+  `TOO_LARGE request exceeds the limit of ${limits.restCommandsMax} commands: use several requests`,
 );
 const tooManyValues = new HttpError(413, "TOO_LARGE the body has too many values: use several requests");
 /** The cost of encoding one argument, in the steps of src/json. */

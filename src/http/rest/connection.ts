@@ -337,7 +337,10 @@ export class RestConnection extends Bridge implements CountedClient {
 }
 
 function tooLarge(bytesMax: number): HttpError {
-  return new HttpError(413, `TOO_LARGE a request body may have ${bytesMax} bytes: use several requests`);
+  return new HttpError(
+    413,
+    `TOO_LARGE request body exceeds the limit of ${bytesMax} bytes: use several requests`,
+  );
 }
 
 const methods: readonly string[] = ["GET", "HEAD", "POST", "PUT"];

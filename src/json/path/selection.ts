@@ -76,7 +76,7 @@ export class Selection {
         child = endOf(bytes, child)
       ) {
         if (isObject) child = endOf(bytes, child);
-        if (selector.kind === "all" || this.#holds(selector.filter, child)) this.#push(child);
+        if (selector.kind === "all" || this.#satisfies(selector.filter, child)) this.#push(child);
       }
     } else if (!isObject) {
       const count = countOf(bytes, at, meter);
@@ -104,11 +104,11 @@ export class Selection {
   }
 
   /** Whether a filter accepts the value at `at`. A comparison holds if it does for any values of its two operands. */
-  #holds(filter: Filter, at: number): boolean {
+  #satisfies(filter: Filter, at: number): boolean {
     this.#meter.spend(stepsPerValue);
     if ("operands" in filter) {
       const decisive = filter.kind === "||";
-      for (const operand of filter.operands) if (this.#holds(operand, at) === decisive) return decisive;
+      for (const operand of filter.operands) if (this.#satisfies(operand, at) === decisive) return decisive;
       return !decisive;
     }
     const { matches } = this;

@@ -36,7 +36,7 @@ test("a held snapshot stays fully readable after newer ones replace it, and is d
   const disk = new SimDisk();
   const store = await SnapshotStore.open(disk, directory, systemClock, silentLogger);
   await add(store, 1);
-  const held = await store.hold(store.newest()!);
+  const held = await store.openPinned(store.newest()!);
   const before = await held.read(0, held.bytes);
   for (const index of [2, 3, 4]) await add(store, index);
   assert.deepEqual((await disk.list(directory)).sort(), [nameOf(1), nameOf(3), nameOf(4), "manifest.json"]);
@@ -52,7 +52,7 @@ test("releasing a snapshot does not disturb one that is being written", async ()
   const disk = new SimDisk();
   const store = await SnapshotStore.open(disk, directory, systemClock, silentLogger);
   await add(store, 1);
-  const held = await store.hold(store.newest()!);
+  const held = await store.openPinned(store.newest()!);
   for (const index of [2, 3]) await add(store, index);
   const writer = await begin(store, 4);
   await held.release();
@@ -68,7 +68,7 @@ test("releasing a snapshot waits for reads in flight", async () => {
   const disk = new SimDisk();
   const store = await SnapshotStore.open(disk, directory, systemClock, silentLogger);
   await add(store, 1);
-  const held = await store.hold(store.newest()!);
+  const held = await store.openPinned(store.newest()!);
   const calls: string[] = [];
   disk.onCall = (_number, call) => calls.push(call);
   const reads = [held.read(0, 10), held.read(10, 10)];
@@ -83,7 +83,7 @@ test("a held snapshot keeps no reference to the bytes that were read", async () 
   const collectGarbage = runInNewContext("gc") as () => void;
   const store = await SnapshotStore.open(new SimDisk(), directory, systemClock, silentLogger);
   await add(store, 1);
-  const held = await store.hold(store.newest()!);
+  const held = await store.openPinned(store.newest()!);
   const first = await held.read(0, 100).then((bytes) => new WeakRef(bytes));
   await held.read(100, 100);
   await setImmediate();
@@ -95,7 +95,7 @@ test("a held snapshot keeps no reference to the bytes that were read", async () 
 test("a read can fill the caller's buffer", async () => {
   const store = await SnapshotStore.open(new SimDisk(), directory, systemClock, silentLogger);
   await add(store, 1);
-  const held = await store.hold(store.newest()!);
+  const held = await store.openPinned(store.newest()!);
   const into = Buffer.alloc(100);
   const end = await held.read(held.bytes - 30, 100, into);
   assert.equal(end.buffer, into.buffer);

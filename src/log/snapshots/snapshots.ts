@@ -254,7 +254,7 @@ export class SnapshotStore {
   }
 
   /** Opens a snapshot file for reading, and protects it from removal until the reader releases it. */
-  async hold(meta: SnapshotMeta): Promise<HeldSnapshot> {
+  async openPinned(meta: SnapshotMeta): Promise<HeldSnapshot> {
     const unpin = this.pin(meta);
     try {
       const file = await this.#disk.open(this.pathOf(meta), { mode: "read" });

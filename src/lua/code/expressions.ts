@@ -207,13 +207,13 @@ export function writeCallee(writer: FunctionWriter, call: Call, object: Code): C
   writer.cost.steps += costs.call;
   if (call.method === undefined) {
     if (typeof object.constant === "function") return { text: object.text, self: undefined, isKnown: true };
-    const [name, before] = writer.hold(object);
+    const [name, before] = writer.storeInTemporary(object);
     const text = `(${before}typeof ${name}==="function"?${name}:callable(${name}${nameArgument(object)}))`;
     return { text, self: undefined, isKnown: false };
   }
   writer.cost.steps += costs.index;
   writer.cost.items += call.method.length >>> 3;
-  const [self, before] = writer.hold(object);
+  const [self, before] = writer.storeInTemporary(object);
   const name = writer.temporary();
   const found = `${before}${name}=${writer.slowPath(writeField(writer, self, call.method, object), call.line)}`;
   const called = quoted(`method '${call.method}'`);

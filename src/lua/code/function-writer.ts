@@ -191,7 +191,7 @@ export class FunctionWriter {
    * Stores a value that is needed more than once in a temporary, if necessary. Returns its name and the code
    * that assigns it.
    */
-  hold({ text, isPlain }: Code): readonly [name: string, before: string] {
+  storeInTemporary({ text, isPlain }: Code): readonly [name: string, before: string] {
     if (isPlain) return [text, ""];
     const name = this.temporary();
     return [name, `${name}=${text},`];
@@ -200,7 +200,7 @@ export class FunctionWriter {
   /** Generates a JavaScript condition that is true if the value is truthy in Lua. */
   test(code: Code): string {
     if (code.test !== undefined) return code.test;
-    const [name, before] = this.hold(code);
+    const [name, before] = this.storeInTemporary(code);
     return `(${before}${name}!==undefined&&${name}!==false)`;
   }
 

@@ -52,9 +52,9 @@ export function writeBinary(
   }
   // A local variable on the left is not copied to a temporary. If a call in the right operand assigns it, the
   // operation therefore uses the new value, as in Lua.
-  const [a, beforeA] = writer.hold(first);
+  const [a, beforeA] = writer.storeInTemporary(first);
   const second = write(right);
-  const [b, beforeB] = writer.hold(second);
+  const [b, beforeB] = writer.storeInTemporary(second);
   const unknown = [[first, a] as const, [second, b] as const].filter(([{ kind }]) => kind !== "number");
   const areNumbers = unknown.map(([, name]) => `typeof ${name}==="number"`).join("&&");
   const choose = (fast: string, slow: string) => {
@@ -79,7 +79,7 @@ function arithmetic(operator: string, a: string, b: string): string {
 }
 
 function writeLogical(writer: FunctionWriter, operator: "and" | "or", left: Code, write: () => Code): Code {
-  const [a, before] = writer.hold(left);
+  const [a, before] = writer.storeInTemporary(left);
   const isTrue = left.kind === "boolean" ? `${before}${a}` : `${before}${a}!==undefined&&${a}!==false`;
   const { line } = writer;
   const right = write();
@@ -116,7 +116,7 @@ export function writeUnary(writer: FunctionWriter, operator: string, operand: Co
     };
   }
   if (operand.kind === "number") return { text: `(-${operand.text})`, kind: "number" };
-  const [name, before] = writer.hold(operand);
+  const [name, before] = writer.storeInTemporary(operand);
   const slow = writer.slowPath(`negate(${name}${nameArgument(operand)})`, line);
   return { text: `(${before}typeof ${name}==="number"?-${name}:${slow})` };
 }

@@ -144,10 +144,10 @@ export class ReplayStore implements KeySource {
     if (!this.#engine.executor.hasRoomFor(command, args)) return "OOM the database is full";
     if (args.to <= limits.keyBytesMax) return "";
     if (this.#keyPositions(command).some((at) => args.lengthOf(at) > limits.keyBytesMax))
-      return `TOO_LARGE a key may have ${limits.keyBytesMax} bytes`;
+      return `TOO_LARGE key exceeds the limit of ${limits.keyBytesMax} bytes`;
     for (let i = 1; i < args.count; i++) {
       const limit = argumentBytesMax(args, i);
-      if (args.lengthOf(i) > limit) return `TOO_LARGE an argument may have ${limit} bytes`;
+      if (args.lengthOf(i) > limit) return `TOO_LARGE argument exceeds the limit of ${limit} bytes`;
     }
     return "";
   }

@@ -7,7 +7,7 @@ import { limits } from "../../base/limits.ts";
 import { unsplit } from "../../engine/state/shard/ownership.ts";
 import { backupName } from "../../log/snapshots/backup-name.ts";
 import type { SnapshotMeta } from "../../log/snapshots/snapshot-file.ts";
-import { encodeAbout } from "../../peers/about.ts";
+import { encodeMemberMetadata } from "../../peers/member-metadata.ts";
 import { TransientError } from "../../platform/s3/errors.ts";
 import type { Configuration } from "../../raft/configuration.ts";
 import { BackupCatalog } from "./backup-catalog.ts";
@@ -69,7 +69,7 @@ test("a backup without an owner in its name is identified by its shard, or after
     members: Object.entries({ n0: "0", n1: incarnation }).map(([id, digit]) => ({
       id,
       isVoter: true,
-      about: encodeAbout({ peer: "host:1", client: "host:2", incarnation: digit.repeat(16) }),
+      about: encodeMemberMetadata({ peer: "host:1", client: "host:2", incarnation: digit.repeat(16) }),
     })),
   });
   const { splitsMax } = limits;

@@ -3,7 +3,7 @@ import { limits } from "../../base/limits.ts";
 import { ownershipOf } from "../../log/check/shard-set.ts";
 import { backupName, parseBackupName } from "../../log/snapshots/backup-name.ts";
 import { readSnapshotMeta, type SnapshotMeta } from "../../log/snapshots/snapshot-file.ts";
-import { decodeAbout } from "../../peers/about.ts";
+import { decodeMemberMetadata } from "../../peers/member-metadata.ts";
 import { TransientError } from "../../platform/s3/errors.ts";
 import type { Configuration } from "../../raft/configuration.ts";
 import { type BackupDestination, namesIn } from "./backup-destination.ts";
@@ -153,7 +153,7 @@ export class BackupCatalog {
     if (group <= limits.splitsMax) return ownershipOf(meta).ticket === group;
     // The group that `kvorum recover` assigns is in no header, but all its members have new incarnations.
     const incarnationIn = (configuration: Configuration | undefined): string | undefined =>
-      decodeAbout(configuration?.members.find(({ id }) => id === nodeId)?.about ?? "")?.incarnation;
+      decodeMemberMetadata(configuration?.members.find(({ id }) => id === nodeId)?.about ?? "")?.incarnation;
     const incarnation = incarnationIn(meta.configuration);
     return incarnation !== undefined && incarnation === incarnationIn(replica.status?.configuration);
   }

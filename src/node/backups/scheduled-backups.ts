@@ -2,7 +2,7 @@ import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { backupName } from "../../log/snapshots/backup-name.ts";
 import type { SnapshotMeta } from "../../log/snapshots/snapshot-file.ts";
-import { decodeAbout } from "../../peers/about.ts";
+import { decodeMemberMetadata } from "../../peers/member-metadata.ts";
 import type { Clock, Timer } from "../../platform/clock.ts";
 import type { Disk } from "../../platform/disk/disk.ts";
 import type { Logger } from "../../platform/logger.ts";
@@ -166,7 +166,7 @@ export class ScheduledBackups implements BackupState {
     const { replica, nodeId } = this.#parts;
     const about = replica.status?.configuration.members.find(({ id }) => id === nodeId)?.about ?? "";
     const { parent } = replica.store.shard.ownership;
-    return decodeAbout(about)?.split !== undefined || parent !== undefined;
+    return decodeMemberMetadata(about)?.split !== undefined || parent !== undefined;
   }
 
   #failed(error: unknown): void {

@@ -15,7 +15,8 @@ const pathBytesMax: number = process.platform === "linux" ? 107 : 103;
  */
 export async function bindUnixSocket(server: net.Server, path: string, mode: number): Promise<void> {
   try {
-    if (Buffer.byteLength(path) > pathBytesMax) throw new Error(`a path may have ${pathBytesMax} bytes`);
+    if (Buffer.byteLength(path) > pathBytesMax)
+      throw new Error(`path exceeds the limit of ${pathBytesMax} bytes`);
     // Node.js reports a missing directory as EACCES.
     if (lstatSync(dirname(path), { throwIfNoEntry: false }) === undefined)
       throw new Error("its directory does not exist");

@@ -149,7 +149,7 @@ export class Applier {
       const before = out.length;
       let command: Command | undefined;
       if (batch?.isRead(batch.next)) command = this.#read(batch, origin);
-      // The writes of a refused batch are not in its entry.
+      // The writes of a refused batch are not in its entry, so each gets the error without being read.
       else if (batch?.refusal !== undefined) out.error(batch.refusal);
       else if (!this.#readNext() || this.#interruptIfDue()) break;
       else command = this.#write(origin, out);
@@ -295,7 +295,7 @@ export class Applier {
     const isBuffered = batch?.replies === "buffered";
     const sliced = this.#sliced;
     if (sliced !== undefined) {
-      // An origin that has had an error since the command began must not get its reply too.
+      // If the client has received a timeout since the command began, the reply is removed from its output.
       out.willBeCut = isBuffered || batch === undefined;
       const isDone = this.#runSlices(sliced);
       if (out.willBeCut) sliced.parts.push(out.cut(before));

@@ -7,7 +7,7 @@ import type { StoredHardState } from "../../log/directory/hard-state.ts";
 import type { Identity } from "../../log/directory/identity.ts";
 import { entryKinds } from "../../log/entry.ts";
 import type { Wal } from "../../log/wal/wal.ts";
-import { decodeAbout } from "../../peers/about.ts";
+import { decodeMemberMetadata } from "../../peers/member-metadata.ts";
 import type { Clock } from "../../platform/clock.ts";
 import { type Configuration, encodeConfiguration } from "../../raft/configuration.ts";
 import type { EntryId, PlacedConfiguration } from "../../raft/types.ts";
@@ -30,14 +30,16 @@ export function takeFork(engine: Engine, { nodeId, incarnation, group }: Identit
   if (split?.founders === undefined || split.ticket === group) return undefined;
   const { ticket, shard, founders } = split;
   const own = founders.find(({ id }) => id === nodeId);
-  return decodeAbout(own?.about ?? "")?.incarnation === incarnation ? { ticket, shard, founders } : undefined;
+  return decodeMemberMetadata(own?.about ?? "")?.incarnation === incarnation
+    ? { ticket, shard, founders }
+    : undefined;
 }
 
 /** Whether this node is a learner of a split that has been prepared, and so is about to found the new shard. */
 export function isAboutToFork({ shard }: Engine, { members }: Configuration, nodeId: string): boolean {
   const { split } = shard.ownership;
   if (split === undefined) return false;
-  return decodeAbout(members.find(({ id }) => id === nodeId)?.about ?? "")?.split === split.ticket;
+  return decodeMemberMetadata(members.find(({ id }) => id === nodeId)?.about ?? "")?.split === split.ticket;
 }
 
 /**
@@ -86,7 +88,7 @@ const attemptsMsMax = 1_000;
 /** Starts the first election of a new shard without waiting for the election timeout, since its slots are frozen. */
 export function electSoon(consensus: Consensus, { founders }: Fork, clock: Clock): void {
   const { id, term } = consensus.status();
-  // A sole voter has campaigned already.
+  // A sole voter has already elected itself.
   if (founders.length === 1) return;
   const rank = founders.findIndex((founder) => founder.id === id);
   const startMs = clock.monotonicMs();

@@ -113,7 +113,7 @@ export class Quorums {
   }
 
   /** Whether at least `voters` voters are known to hold the entry at `index`. */
-  isHeld(voters: number, index: LogIndex): boolean {
+  isStoredBy(voters: number, index: LogIndex): boolean {
     const { consensus } = this.#parts;
     return (consensus.leads ? consensus.heldBy(voters) : this.#rounds.heldBy(voters)) >= index;
   }

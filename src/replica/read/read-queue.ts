@@ -272,7 +272,7 @@ export class ReadQueue {
     let count = 0;
     for (const [origin, queued] of origins) {
       if (queued.after?.isDone === false) continue;
-      // An origin can submit a write as soon as it is answered, which takes its other reads away.
+      // A reply may cause a write, which moves the origin's other reads to its batch. So check before each read.
       while (origins.get(origin) === queued && !longReads.has(origin)) {
         const { command } = queued.first;
         if (!this.#answerFirst(origin, queued)) break;
@@ -338,7 +338,7 @@ export class ReadQueue {
   /** Returns the error of a failed group, and records the failure for this member's readiness. */
   #errorOf({ error }: ReadGroup): string {
     const { writes, clock } = this.#parts;
-    // A quorum that one client has chosen says nothing about other clients.
+    // A read quorum that only one client has asked for must not make the member unready.
     if (error !== tooFewAnswers) writes.failedMs = clock.monotonicMs();
     return error!;
   }

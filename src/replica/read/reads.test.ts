@@ -150,7 +150,7 @@ test("a read is answered immediately only if it is stale, has a lease or is on a
   );
   run.holdsLease = true;
   assert.deepEqual(immediate(), ["", "", "read", all]);
-  run.reads.isAtOnce = true;
+  run.reads.canReadLocally = true;
   assert.deepEqual(immediate(), [all, all, all, all]);
 });
 
@@ -193,15 +193,15 @@ test("immediate reads share one reading of the clock per callback", async () => 
   assert.deepEqual(reader.read("PTTL k", stale).replies, ["100", "100", "60"]);
 });
 
-for (const isAtOnce of [false, true])
-  test(`only linearizable reads that may see an expired key wait for its removal, with ${isAtOnce ? "one voter" : "several voters"}`, async () => {
+for (const canReadLocally of [false, true])
+  test(`only linearizable reads that may see an expired key wait for its removal, with ${canReadLocally ? "one voter" : "several voters"}`, async () => {
     const run = new ReadRun();
-    run.reads.isAtOnce = isAtOnce;
+    run.reads.canReadLocally = canReadLocally;
     run.store.run("SET", "page", "v", "PX", 100);
     run.store.run("LEASE", "SET", run.store.run("LEASE", "GRANT", 1_000), "owner", "v");
     run.clock.advance(99);
     const before = run.read("WATCH page").read("PTTL page");
-    assert.equal(before.verdict, isAtOnce ? DONE : LATER);
+    assert.equal(before.verdict, canReadLocally ? DONE : LATER);
     run.confirm();
     assert.deepEqual(before.replies, ["OK", "1"]);
     await Promise.resolve();
@@ -218,7 +218,7 @@ for (const isAtOnce of [false, true])
       run.read("GET k").read("GET page", stale),
     ];
     for (const { verdict } of [others[0]!, run.read("GET page", { ...stale, readLagMs: 1 })])
-      assert.equal(verdict, isAtOnce ? DONE : LATER);
+      assert.equal(verdict, canReadLocally ? DONE : LATER);
     run.confirm();
     run.turn();
     assert.deepEqual(repliesOf(...waiting, ...others), ["", "", "", "", value, value, `${value},${value}`]);

@@ -22,7 +22,7 @@ export interface OutgoingTransferParts {
   readonly clock: Clock;
   readonly peers: Peers;
   /** Opens the snapshot file and retains it until it is released. */
-  hold(): Promise<HeldSnapshot>;
+  pin(): Promise<HeldSnapshot>;
   /** Returns the current limit on unacknowledged bytes. One chunk is always allowed. */
   windowBytesMax(): number;
   /** Reserves bandwidth for a chunk. Returns the time in ms to wait before sending it. */
@@ -71,7 +71,7 @@ export class OutgoingTransfer {
 
   async begin(): Promise<void> {
     try {
-      this.#snapshot = await this.#parts.hold();
+      this.#snapshot = await this.#parts.pin();
       if (this.#isOver) await this.#snapshot.release();
       else await this.#fillWindow();
     } catch (readError) {

@@ -70,7 +70,7 @@ export class SnapshotSender {
       peers,
       install,
       number: ++this.#lastTransferId,
-      hold: () => this.#hold(meta),
+      pin: () => this.#pin(meta),
       windowBytesMax: () => this.#windowBytesFor(to),
       reserve: (bytes) => this.#reserve(bytes),
       onEnd: (result) => this.#ended(to, meta, result),
@@ -96,8 +96,8 @@ export class SnapshotSender {
     this.stopAll();
   }
 
-  async #hold(meta: SnapshotMeta): Promise<HeldSnapshot> {
-    const snapshot = await this.#parts.store.hold(meta);
+  async #pin(meta: SnapshotMeta): Promise<HeldSnapshot> {
+    const snapshot = await this.#parts.store.openPinned(meta);
     if (snapshot.bytes > 0) return snapshot;
     await snapshot.release();
     throw new Error("the file is empty");

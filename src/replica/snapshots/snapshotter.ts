@@ -103,7 +103,7 @@ export class Snapshotter {
     if (this.isSaving) await this.save(true).catch(() => {});
     await this.save(true);
     const { store } = this.#parts;
-    return store.hold(store.newest()!);
+    return store.openPinned(store.newest()!);
   }
 
   /** Aborts the current snapshot, if there is one. Resolves when it has ended. */
@@ -242,7 +242,7 @@ export class Snapshotter {
         member.hold(isBehind);
         // Only this member's clients can be delayed. Writes from the other members continue to add records.
         writer.isUnthrottled = this.#isUnthrottled || isBehind || pacer.isUrgent;
-        // The file may then grow faster than the trash shrinks.
+        // An unthrottled file can grow faster than old files are deleted, so delete them now.
         if (writer.isUnthrottled) void store.trash.flush();
         const written = writer.write(chunk);
         serializeMs += elapsedMs(startMs);

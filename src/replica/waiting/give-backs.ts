@@ -80,9 +80,9 @@ export class GiveBacks {
   add(waiter: Waiter, reply: Buffer, targets: ReadonlyMap<string, Target>): void {
     const { db, args, session, sequence, state } = waiter;
     const engine = this.#engine;
-    // The engine sends an unconfirmed reply only if its elements cannot be put back.
+    // There is nothing to do for an unconfirmed reply: the engine sends one only if it cannot put the elements back.
     if (state.name === "served" && state.confirmation === "pending") return;
-    // A client's own session keeps the reply until it reconnects.
+    // A client's own session keeps the reply until it reconnects, so putting the elements back would duplicate them.
     if (session !== 0 && engine.sessions.find(session)?.link === undefined) return;
     const revision = state.name === "served" ? state.revision : engine.revision;
     const popped = readPopped(args, reply, revision);
@@ -152,7 +152,7 @@ export class GiveBacks {
         (shared.removals.length === 0 || pop.revision < ticket.number);
       if (!queue.pops.some(matches)) continue;
       const pops = take(queue, matches).map((pop) => {
-        // The ticket has the later removals.
+        // Apply only the earlier removals here. The engine applies the later ones, which the ticket records.
         const filter = new RemovalFilter(
           targetOf(pop)!.removals.filter(({ revision }) => revision <= ticket.number),
         );

@@ -11,10 +11,10 @@ import { Call, type CallTarget, encodeCall } from "../caller.ts";
 import { LATER, type Origin, type WaitingCommands } from "../contract.ts";
 import { unknownWait } from "../errors.ts";
 import type { Batch } from "../write/batch.ts";
+import { type BufferedReplies, reportRefusal } from "./buffered-replies.ts";
 import { Confirmations } from "./confirmations.ts";
 import { Departures, type DeparturesParts } from "./departures.ts";
 import { GiveBacks } from "./give-backs.ts";
-import { type KeptReplies, reportRefusal } from "./kept-replies.ts";
 import { canGiveBack } from "./popped.ts";
 import { Probes } from "./probes.ts";
 import { WaitPrefix } from "./wait-prefix.ts";
@@ -25,7 +25,7 @@ export interface WaitingClientsParts extends DeparturesParts {
   /** Submits a command to the log, bypassing the checks of `Replica.submit`. Returns false under backpressure. */
   readonly offer: (args: Arguments, db: number, origin: Origin, writeQuorum?: number) => boolean;
   /** Buffers replies that cannot be sent yet. Absent if every reply may be written immediately. */
-  readonly kept?: KeptReplies;
+  readonly kept?: BufferedReplies;
 }
 
 interface Client {

@@ -28,7 +28,7 @@ export class EntryPrefix {
     const hasCapacity = queue.accepts(quorum);
     if (mayRunScript && !this.#subscriberUpdates.precede(request, quorum)) return false;
     this.#departures.report();
-    // The report may have begun the batch, with the default quorum.
+    // The report may have begun the batch with the default quorum. Restore the quorum of the client's write.
     if (hasCapacity && queue.open.writes > 0) queue.open.writeQuorum = quorum;
     return true;
   }

@@ -50,8 +50,8 @@ export class Forwards {
     const { consensus, proposer, waiting, outages } = this.#parts;
     if (outages.isTakingOver) return false;
     if (!consensus.leads) return true;
-    // A batch that has to be appended again may contain a disconnect.
-    if (proposer.numbering.next !== undefined) return false;
+    // A batch that has to be appended again may contain a disconnect, which forwarded writes must not overtake.
+    if (proposer.sequencer.next !== undefined) return false;
     if (!waiting.mustPrecedeForwards) return true;
     waiting.departures.report();
     proposer.run(false);

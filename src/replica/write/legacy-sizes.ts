@@ -1,5 +1,5 @@
 import { limits } from "../../base/limits.ts";
-import { forEachWithin } from "../../engine/executor/within.ts";
+import { forEachNested } from "../../engine/executor/nested-commands.ts";
 import { requestWork } from "../../engine/executor/work.ts";
 import { limitsOf } from "../../engine/replicated-limits.ts";
 import { introducedIn } from "../../engine/version.ts";
@@ -17,7 +17,7 @@ export function versionForSize(command: Command, args: Arguments): number {
   const isTransaction = command.inner === execCommand;
   let commands = 0;
   let fits = true;
-  forEachWithin(command, args, (each, eachArgs) => {
+  forEachNested(command, args, (each, eachArgs) => {
     commands++;
     fits &&= fitsLegacy(each, eachArgs, isTransaction);
   });

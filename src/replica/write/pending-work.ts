@@ -1,5 +1,5 @@
 import { limits } from "../../base/limits.ts";
-import { forEachWithin } from "../../engine/executor/within.ts";
+import { forEachNested } from "../../engine/executor/nested-commands.ts";
 import { isCostly, isCostlyInTransaction } from "../../engine/executor/work.ts";
 import { signatureOf } from "../../engine/state/scripts/script-growth.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
@@ -84,10 +84,10 @@ export class PendingWork {
 
 /** Returns a hash that similar writes share, or undefined if the write contains no potentially slow command. */
 export function workSignatureOf(command: Command, args: Arguments): number | undefined {
-  // Only transactions need `forEachWithin`, which allocates.
+  // Only transactions need `forEachNested`, which allocates.
   if (command.inner.route !== "transaction") return signatureOfOne(command, args);
   let signature: number | undefined;
-  forEachWithin(command, args, (queued, queuedArgs) => {
+  forEachNested(command, args, (queued, queuedArgs) => {
     const part =
       signatureOfOne(queued, queuedArgs) ?? (isCostlyInTransaction[queued.id] ? queued.id : undefined);
     if (part !== undefined) signature = ((signature ?? 0) + part) | 0;

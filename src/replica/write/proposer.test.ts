@@ -13,7 +13,7 @@ import { encodeCall } from "../caller.ts";
 import type { Consensus } from "../consensus/consensus.ts";
 import type { Origin } from "../contract.ts";
 import type { Batch } from "./batch.ts";
-import { Numbering } from "./numbering.ts";
+import { BatchSequencer } from "./batch-sequencer.ts";
 import { Proposer } from "./proposer.ts";
 import { decodeSessionEntry } from "./session-entry.ts";
 import type { WriteQueue } from "./write-queue.ts";
@@ -68,17 +68,17 @@ class Node {
       engine,
       time: new ClusterTime(this.clock, engine, false),
       queue: hasQueue ? this.#line : (queue as unknown as WriteQueue),
-      numbering: new Numbering("n1:i:3", 60_000, this.clock),
+      sequencer: new BatchSequencer("n1:i:3", 60_000, this.clock),
       consensus: consensus as unknown as Consensus,
       condition: { isLoading: false },
       quorums: { isOutOfReach: () => false },
-      ownEntries: { prepareAppend() {} },
+      leaderEntries: { prepareAppend() {} },
       host: { turnSoon() {}, endTurn() {}, readersOf: () => 0 },
     });
   }
 
-  get numbering(): Numbering {
-    return this.#proposer.numbering;
+  get sequencer(): BatchSequencer {
+    return this.#proposer.sequencer;
   }
 
   /** Proposes with this batch at the head of the new ones. Returns whether it was accepted. */
@@ -105,7 +105,7 @@ class Node {
   /** With a session to forward under. */
   static withSession(hasQueue = false): Node {
     const node = new Node(hasQueue);
-    node.numbering.opened(session, "n1:i:3");
+    node.sequencer.opened(session, "n1:i:3");
     return node;
   }
 
@@ -134,7 +134,7 @@ class Node {
 
   reply(sequence: number, refusal?: Refusal): boolean {
     const envelope = { from: "n2", to: "n1", session, sequence, refusal };
-    return this.numbering.answered({ type: "forwardReply", ...envelope });
+    return this.sequencer.answered({ type: "forwardReply", ...envelope });
   }
 
   replyFrom(from: string, sequence: number): void {
@@ -176,10 +176,10 @@ test("a session is opened first, in the node's name, and requested again if ther
   assert.equal(node.offer(node.batch()), false);
   assert.equal(node.sent.length, 2);
   // Sessions of another run of this node, and of another node.
-  node.numbering.opened(5, "n1:i:2");
-  node.numbering.opened(6, "n2:i:3");
+  node.sequencer.opened(5, "n1:i:2");
+  node.sequencer.opened(6, "n2:i:3");
   assert.equal(node.offer(node.batch()), false);
-  node.numbering.opened(session, "n1:i:3");
+  node.sequencer.opened(session, "n1:i:3");
   const batch = node.batch();
   assert.equal(node.offer(batch), true);
   assert.deepEqual([batch.session, batch.sequence], [session, 1]);
@@ -196,7 +196,7 @@ test("the leader gets one batch at a time: the next after it confirms that it pr
   assert.deepEqual(node.numbers, [1, 2]);
   // A refusal proves nothing: it may have been proposed by an earlier leader. It is sent again.
   assert.equal(node.reply(2, "notLeader"), false);
-  assert.equal(node.numbering.isIdle, false);
+  assert.equal(node.sequencer.isIdle, false);
   node.clock.move(200);
   node.resume();
   assert.deepEqual(node.numbers, [1, 2, 2]);
@@ -209,9 +209,9 @@ test("a late reply from the previous leader does not acknowledge a batch", () =>
   node.follow(2, "n3");
   node.resume();
   node.replyFrom("n2", 1);
-  assert.equal(node.numbering.next, batch);
+  assert.equal(node.sequencer.next, batch);
   node.replyFrom("n3", 1);
-  assert.equal(node.numbering.next, undefined);
+  assert.equal(node.sequencer.next, undefined);
 });
 
 test("an unanswered batch is resent after a timeout, and not before", () => {
@@ -233,7 +233,7 @@ test("a new leader gets all unapplied batches in order, whatever the previous on
     assert.equal(node.offer(batch), true);
     node.reply(i + 1);
   }
-  node.numbering.settled(batches[0]!);
+  node.sequencer.settled(batches[0]!);
   node.follow(2, undefined);
   node.resume();
   assert.deepEqual(node.numbers, [1, 2, 3]);
@@ -264,7 +264,7 @@ test("a batch rejected at the proposing node has no number, and the next batch g
   assert.equal(node.offer(refused), false);
   assert.deepEqual([refused.session, refused.sequence, refused.isProposed], [0, 0, false]);
   assert.deepEqual(refused.payload, before);
-  assert.equal(node.numbering.isIdle, true);
+  assert.equal(node.sequencer.isIdle, true);
   node.propose = () => 1;
   assert.equal(node.offer(taken), true);
   assert.equal(taken.sequence, 1);
@@ -275,15 +275,15 @@ test("a session that was not used for long is replaced by a new one", () => {
   const batch = node.batch();
   node.offer(batch);
   node.clock.move(19_000);
-  node.numbering.settled(batch);
+  node.sequencer.settled(batch);
   node.clock.move(19_000);
   assert.equal(node.offer(node.batch()), true);
-  const last = node.numbering.find(session, 2)!;
+  const last = node.sequencer.find(session, 2)!;
   node.clock.move(21_000);
   // Batches in flight continue under the old session.
   assert.equal(node.offer(node.batch()), false);
   assert.equal(node.numbers.at(-1), 2);
-  node.numbering.settled(last);
+  node.sequencer.settled(last);
   node.clock.move(21_000);
   assert.equal(node.offer(node.batch()), false);
   assert.deepEqual([node.numbers.at(-1), (node.sent.at(-1) as Forward).session], [0, 0]);
@@ -293,12 +293,12 @@ test("a lost session returns the batches sent under it, and forgets them afterwa
   const node = Node.withSession();
   const batch = node.batch();
   node.offer(batch);
-  assert.equal(node.numbering.find(session, 1), batch);
-  assert.equal(node.numbering.find(session + 1, 1), undefined);
-  assert.deepEqual(node.numbering.drop(), [batch]);
-  assert.equal(node.numbering.find(session, 1), undefined);
+  assert.equal(node.sequencer.find(session, 1), batch);
+  assert.equal(node.sequencer.find(session + 1, 1), undefined);
+  assert.deepEqual(node.sequencer.drop(), [batch]);
+  assert.equal(node.sequencer.find(session, 1), undefined);
   assert.equal(node.reply(1), false);
-  assert.equal(node.numbering.isIdle, true);
+  assert.equal(node.sequencer.isIdle, true);
 });
 
 test("another member's entry is proposed if this node is the leader, and the member is notified either way", () => {
@@ -379,7 +379,7 @@ test("a batch that is applied before the new leader acknowledges it does not del
   node.offer(second);
   node.follow(2, "n3");
   node.resume();
-  node.numbering.settled(first);
+  node.sequencer.settled(first);
   node.resume();
   assert.deepEqual(node.numbers, [1, 2, 1, 2]);
 });
@@ -389,7 +389,7 @@ test("a batch is sent again if the copy that acknowledged it was out of order", 
   const batch = node.batch();
   node.offer(batch);
   node.replicated(batch);
-  node.numbering.rejected(batch);
+  node.sequencer.rejected(batch);
   node.resume();
   assert.deepEqual(node.numbers, [1, 1]);
 });
@@ -401,7 +401,7 @@ test("a gap makes the node resend an earlier batch that a stale message has ackn
     node.offer(batch);
     node.replicated(batch);
   }
-  node.numbering.rejected(batches[1]!);
+  node.sequencer.rejected(batches[1]!);
   node.resume();
   assert.deepEqual(node.numbers, [1, 2, 1]);
 });
@@ -427,7 +427,7 @@ test("each batch is applied once and in order, despite leader changes and messag
         const sequence = log[committed]!;
         if (sessions.admit(session, sequence) !== "apply") continue;
         applied.push(sequence);
-        node.numbering.settled(node.numbering.find(session, sequence)!);
+        node.sequencer.settled(node.sequencer.find(session, sequence)!);
       }
     };
     const step = (): void => {
@@ -456,7 +456,7 @@ test("each batch is applied once and in order, despite leader changes and messag
       all.map((_, i) => i + 1),
       `seed ${seed}`,
     );
-    assert.ok(node.numbering.isIdle);
+    assert.ok(node.sequencer.isIdle);
   }
 });
 
@@ -510,7 +510,7 @@ test("a follower forwards a write at once, and collects later ones until it is a
   const second = node.write();
   node.write();
   assert.deepEqual(node.numbers, [1]);
-  node.numbering.settled(first);
+  node.sequencer.settled(first);
   node.resume();
   assert.deepEqual(node.numbers, [1, 2]);
   assert.equal(second.writes, 2);
@@ -534,16 +534,16 @@ test("a leader opens a new session if it loses the old one while it appends a ba
   const node = Node.withSession();
   node.leads = true;
   node.propose = () => {
-    node.numbering.drop();
+    node.sequencer.drop();
     return 1;
   };
   const lost = node.batch();
   node.offer(lost);
   assert.match(lost.error ?? "", /^UNKNOWN_OUTCOME this node's session has expired/);
   node.leads = false;
-  node.numbering.opened(session + 1, "n1:i:3");
+  node.sequencer.opened(session + 1, "n1:i:3");
   const next = node.batch();
   assert.ok(node.offer(next));
   assert.deepEqual([next.session, next.sequence], [session + 1, 1]);
-  assert.equal(node.numbering.next, next, "it is repeated until the leader acknowledges it");
+  assert.equal(node.sequencer.next, next, "it is repeated until the leader acknowledges it");
 });

@@ -1,5 +1,5 @@
 import type { Engine } from "../../engine/engine.ts";
-import { forEachWithin } from "../../engine/executor/within.ts";
+import { forEachNested } from "../../engine/executor/nested-commands.ts";
 import { copiesData, deliveryOptionsOf } from "../../engine/executor/write-memory.ts";
 import { rulesAt } from "../../engine/version.ts";
 import { encodeCall } from "../caller.ts";
@@ -30,7 +30,7 @@ export function limitScripts(
   let hasScript = executor.table.commandsById[command.id]?.allocates === "script";
   let dependsOnData = false;
   if (!hasScript)
-    forEachWithin(command, args, (each, eachArgs) => {
+    forEachNested(command, args, (each, eachArgs) => {
       dependsOnData ||=
         each.growth === "deliveries"
           ? scriptMemory?.limitsDeliveries === true && deliveryOptionsOf(eachArgs).count === 0

@@ -1,5 +1,5 @@
 import type { Engine } from "../../engine/engine.ts";
-import { forEachWithin } from "../../engine/executor/within.ts";
+import { forEachNested } from "../../engine/executor/nested-commands.ts";
 import { type LiveCounts, topicKinds } from "../../engine/state/scripts/subscriber-counts.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
@@ -42,7 +42,7 @@ export class SubscriberUpdates {
     if (live === undefined || live.isReplicated || !engine.rules.subscribersInScripts) return true;
     if (!queue.accepts(quorum)) return false;
     let isReady = true;
-    forEachWithin(command, args, ({ inner, innerAt }, words) => {
+    forEachNested(command, args, ({ inner, innerAt }, words) => {
       if (inner.script === undefined) return;
       // In a store without free pages, scripts must still be able to delete keys.
       if (!this.#isYielding && !this.#update(live, quorum)) return;

@@ -22,7 +22,7 @@ export interface VersionGateParts {
  *
  * - is rejected if a member has reported an older version, or holds the cluster at one;
  * - waits if a member has not reported its version yet;
- * - otherwise waits until the leader has raised the engine version (apply/own-entries.ts).
+ * - otherwise waits until the leader has raised the engine version (apply/leader-entries.ts).
  */
 export class VersionGate {
   readonly #parts: VersionGateParts;

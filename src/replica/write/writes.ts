@@ -117,7 +117,7 @@ export class Writes {
     if (this.#reads.hasLongRead(origin)) return HOLD;
     if (!this.#entryPrefix.addChanges(request, wanted, signature !== undefined)) return HOLD;
     if (split !== undefined && this.#reads.has(origin)) {
-      // The parts may begin later, so the reads need an entry of their own.
+      // The parts of the write may be logged much later, so the client's earlier reads get an entry of their own.
       this.#queue.addTick();
       this.#reads.moveToBatch(origin);
     }
@@ -128,7 +128,7 @@ export class Writes {
         wanted,
       );
     if (mayBeSlow) this.#entryPrefix.addSettings(request, wanted, signature !== undefined);
-    // The prefix may have filled the batch, and may then be incomplete.
+    // If the prefix has filled the batch, it may be incomplete. Retry with the next batch.
     if (!this.#queue.accepts(wanted)) return HOLD;
     this.#reads.moveToBatch(origin);
     this.#queue.addWrite(logged, db, origin, wanted, isBlocking ? pagesPerWait : undefined);

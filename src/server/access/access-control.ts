@@ -236,11 +236,11 @@ export class AccessControl {
   /** Returns the NOPERM error if the client may not execute a command, or "" if it may. */
   refusalOf(client: ClientContext, command: Command, args: Arguments): string {
     const { users } = this;
-    // A link may act as a restricted user that has not reached this shard yet.
+    // Check a link even if this shard has no users: it may act as a restricted user that has not been copied yet.
     if (this.#isOpen && !client.state.port.isPreauthenticated) return "";
     const user = users.get(client.state.user);
     const denial = user === undefined ? noUser : denialOf(user, command, args);
-    // Members check a script's commands against the stored users.
+    // Members check a script's commands against the stored users, so a user that is not stored cannot run scripts.
     if (denial === undefined)
       return this.#unstored && !user!.isAll && runsScript(command) ? usersNotStored : "";
     const object = denial.at === 0 ? command.fullName : args.text(denial.at);

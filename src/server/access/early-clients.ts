@@ -147,7 +147,7 @@ export class EarlyClients {
     const { access } = this.#server;
     const { users } = access;
     let error = await catchUp(this.#server.replica, readMode === "quorum" ? { readMode, readQuorum } : {});
-    // An etcd request is authorized only once, when it arrives.
+    // An etcd request is authorized only when it arrives, so it must fail if the users have changed since.
     if (error === "" && isEtcd && users !== access.users) error = usersChanged;
     if (error === "") held.release();
     else held.fail(error);

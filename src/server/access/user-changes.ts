@@ -20,7 +20,7 @@ export async function changeUser(
   const conditions = rulesAt(replica.store.version).conditionalUserChanges ? [condition] : [];
   const hashed = await withHashes(server, name, rules);
   let reply = await access.store.write(["KVORUM", "USER", name, ...conditions, ...hashed]);
-  // During an upgrade, shard 0 may not know the condition yet.
+  // During an upgrade, shard 0 may not know the condition yet. Retry without it.
   if (access.store.isCopy && reply instanceof ReplyError && reply.code === "ERR")
     reply = await access.store.write(["KVORUM", "USER", name, ...hashed]);
   if (reply === null) throw new UserConflict();
@@ -70,7 +70,7 @@ async function hashRule(passwords: Passwords, rule: string, hashes: Iterable<str
   if (rule.startsWith(">"))
     return [`#${(await passwords.find(password, hashes)) ?? (await passwords.hash(password))}`];
   if (!rule.startsWith("<")) return [rule];
-  // Concurrent commands add the same password with different salts.
+  // Concurrent commands can add the same password with different salts, so remove every hash that matches.
   const removals: string[] = [];
   for (const hash of hashes) if (await passwords.find(password, [hash])) removals.push(`!${hash}`);
   if (removals.length === 0) throw wrongRule(rule, noSuchPassword);

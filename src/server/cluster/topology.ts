@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { type Address, isWildcardHost, parseAddress } from "../../base/address.ts";
-import { decodeAbout } from "../../peers/about.ts";
+import { decodeMemberMetadata } from "../../peers/member-metadata.ts";
 import type { Member } from "../../raft/configuration.ts";
 import type { NodeStatus, PeerStatus } from "../../raft/raw-node.ts";
 import type { ServerContext } from "../context.ts";
@@ -159,7 +159,7 @@ const parsedAddresses = new WeakMap<Member, Addresses>();
 function addressesOf(member: Member): Addresses {
   let addresses = parsedAddresses.get(member);
   if (addresses !== undefined) return addresses;
-  const about = decodeAbout(member.about);
+  const about = decodeMemberMetadata(member.about);
   // KVORUM ADD records a member's address before it starts. Its incarnation (data directory ID) is set when
   // it joins.
   const joined = about?.incarnation === "" ? undefined : about;

@@ -122,7 +122,7 @@ function watchRefusal({ out, state, server }: ClientContext, range: KeyRange): s
   if (out.protocol !== 3)
     return "ERR WATCHKEYS needs RESP3, which HELLO 3 begins. In RESP2, ask for CHANGES again and again";
   if ((state.keyWatches?.size ?? 0) >= limits.clientWatchesMax)
-    return `TOO_LARGE a client may have ${limits.clientWatchesMax} watches`;
+    return `TOO_LARGE the client has reached the limit of ${limits.clientWatchesMax} watches`;
   const refusal = server.watchMemory.refusalOf(state, range);
   return refusal && `TOO_LARGE ${refusal}`;
 }

@@ -91,7 +91,7 @@ function refusalOf(hub: PubSubHub, kind: TopicKind, args: Arguments): string {
   let nameBytes = 0;
   for (let i = 1; i < args.count; i++) nameBytes += args.lengthOf(i);
   if (hub.isFull(args.count - 1, nameBytes))
-    return `TOO_LARGE the clients of a node may have ${hub.limits.subscriptionsMax} subscriptions with ${hub.limits.subscribedBytesMax} bytes of names`;
+    return `TOO_LARGE subscriptions exceed the node's limit of ${hub.limits.subscriptionsMax}, or of ${hub.limits.subscribedBytesMax} bytes of names`;
   if (kind !== "pattern") return "";
   for (let i = 1; i < args.count; i++) if (args.lengthOf(i) > limits.patternBytesMax) return patternTooLong;
   return "";
@@ -109,7 +109,7 @@ function unsubscribing(kind: TopicKind): LocalHandler {
       }
       if (names.length === 0) confirm(client, kind, commandName, undefined);
     };
-    // A publisher at another member may have counted this client for a message that is still in transit.
+    // A publisher at another member may have counted this client, so deliver the messages in transit first.
     const received = client.mayAnswerLater ? subscriptions?.whenReceived(receivedBytes) : undefined;
     if (received === undefined) unsubscribe();
     else client.late.when(received, unsubscribe);

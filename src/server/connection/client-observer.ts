@@ -1,7 +1,7 @@
 import { limits } from "../../base/limits.ts";
 import { isQuick } from "../../engine/commands/index.ts";
+import { forEachNested } from "../../engine/executor/nested-commands.ts";
 import { encodeArguments } from "../../engine/executor/transaction.ts";
-import { forEachWithin } from "../../engine/executor/within.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import { CommandObserver, type Slice } from "../../protocol/command-observer.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
@@ -200,7 +200,7 @@ export class ClientObserver extends CommandObserver {
   #invalidateReads(tracker: Tracker, command: Command, args: Arguments): void {
     if (!tracker.tracksReads && !tracker.isBroadcast) return;
     const keys: string[] = [];
-    forEachWithin(command, args, (inner, innerArgs) => addReadKeys(keys, inner, innerArgs));
+    forEachNested(command, args, (inner, innerArgs) => addReadKeys(keys, inner, innerArgs));
     if (keys.length === 0) return;
     this.#out.hasCacheableReply = true;
     tracker.sendInvalidation(new Invalidation(keys));

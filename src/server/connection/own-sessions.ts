@@ -29,7 +29,7 @@ export function refusalOfSession(client: ClientContext, command: Command, args: 
   if (id === undefined) return "";
   const { store } = client.server.replica;
   const { users, shard } = store;
-  // The ID of another shard's session is unrelated to this shard's revision, and it may become a guest at any time.
+  // The ID of another shard's session cannot be compared with this shard's revision, and it may be opened here at any time.
   const isGuest = (shard.shardOfSession(Number(id)) ?? shard.ownership.shard) !== shard.ownership.shard;
   if (!isGuest && id > store.revision)
     return `TRYAGAIN this member has not yet applied the opening of session ${id}`;

@@ -80,7 +80,7 @@ export class ClientReplies extends ReplyWriter {
   }
 
   override cut(length: number): Buffer {
-    // A blocking command is the last one, and may never be answered.
+    // A blocking command, which is always the last one, may never be answered. Do not wait for its reply.
     if (this.hasCacheableReply) this.queue.postponeRead(this.queue.owed - (this.#connection.mayWait ? 1 : 0));
     return super.cut(length);
   }

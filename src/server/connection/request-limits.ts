@@ -32,17 +32,17 @@ export function oversizedRequest(
     // Messages are relayed to all members, and those of older releases reject long ones.
     const longest = args.lengthOf(args.longest);
     if (longest > elementBytesMax)
-      return `TOO_LARGE a message may have ${elementBytesMax} bytes until all members are upgraded, this one has ${longest}`;
+      return `TOO_LARGE message exceeds the limit of ${elementBytesMax} bytes until all members are upgraded: it has ${longest}`;
     if (command.publishes !== undefined) return "";
   }
   const count = isPubSub ? limits.argumentsMax : limits.serverCommandArgumentsMax;
   const bytes = limits.serverCommandBytesMax;
   return args.count > count || args.to - args.from > bytes
-    ? `TOO_LARGE '${command.fullName}' may have ${count} arguments and ${bytes} bytes`
+    ? `TOO_LARGE '${command.fullName}' exceeds the limit of ${count} arguments or ${bytes} bytes`
     : "";
 }
 
-const keyTooLong = `TOO_LARGE a key may have ${limits.keyBytesMax} bytes`;
+const keyTooLong = `TOO_LARGE key exceeds the limit of ${limits.keyBytesMax} bytes`;
 
 /** Whether a key that the command may create exceeds limits.keyBytesMax. */
 export function hasLongKey(command: Command, args: Arguments): boolean {

@@ -64,7 +64,7 @@ test("keys with too many bytes are rejected together, and already watched keys s
   const bytes = 65_535;
   const most = Math.floor(limits.watchedBytesMax / bytes);
   assert.equal(watches.add(0, watch(...numbered(0, most, bytes)), absent), "");
-  const refusal = `TOO_LARGE the keys that a connection watches may have ${limits.watchedBytesMax} bytes`;
+  const refusal = `TOO_LARGE watched keys exceed the limit of ${limits.watchedBytesMax} bytes`;
   assert.equal(watches.add(0, watch("small", "x".repeat(bytes)), absent), refusal);
   assert.deepEqual([watches.all.length, watches.bytes], [most, most * bytes]);
 });

@@ -83,7 +83,7 @@ export class Watches {
       bytes += args.lengthOf(i);
       if (this.#keys.size + added.size > keysMax) return `TOO_LARGE a connection may watch ${keysMax} keys`;
       if (bytes > limits.watchedBytesMax)
-        return `TOO_LARGE the keys that a connection watches may have ${limits.watchedBytesMax} bytes`;
+        return `TOO_LARGE watched keys exceed the limit of ${limits.watchedBytesMax} bytes`;
     }
     for (const [name, key] of added) {
       const watched = { db, key, revision: revisionOf(db, key) };

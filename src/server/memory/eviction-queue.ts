@@ -18,7 +18,7 @@ export class EvictionQueue {
   /** Bytes of the writes submitted after the last eviction command. The evictor adds to this. */
   unmarkedBytes = 0;
   /** Bytes of the keys whose eviction is in flight. */
-  goingBytes = 0;
+  evictingBytes = 0;
   /** The `Victims.ids` of these keys. They must not be chosen again, since their bytes would be counted twice. */
   readonly goingKeys: Set<number> = new Set();
   /** Whether the replication layer is applying backpressure. `onProgress` is called when that ends. */
@@ -43,7 +43,7 @@ export class EvictionQueue {
   }
 
   /** Bytes of the writes that are not known to be applied. */
-  get comingBytes(): number {
+  get pendingWriteBytes(): number {
     return this.#markedBytes + this.unmarkedBytes;
   }
 
@@ -75,12 +75,17 @@ export class EvictionQueue {
   }
 
   /**
-   * Submits an internal KVORUM subcommand that frees about `goingBytes`, or drops it under backpressure. Returns
+   * Submits an internal KVORUM subcommand that frees about `evictingBytes`, or drops it under backpressure. Returns
    * whether it is in flight. If so, `onReply` is called later.
    */
-  #offer(words: readonly (string | Buffer)[], db: number, goingBytes: number, onReply?: () => void): boolean {
+  #offer(
+    words: readonly (string | Buffer)[],
+    db: number,
+    evictingBytes: number,
+    onReply?: () => void,
+  ): boolean {
     if (this.isFull) return false;
-    const comingBytes = this.unmarkedBytes;
+    const pendingWriteBytes = this.unmarkedBytes;
     let isInFlight = false;
     const options = { db, writeQuorum: majority };
     const call = new Call(this.#replica, encodeCall(["kvorum", ...words]), options, (reply) => {
@@ -90,7 +95,7 @@ export class EvictionQueue {
       if (reply instanceof ReplyError) this.outcome = isLost ? "lost" : "refused";
       else this.outcome = "applied";
       if (!isInFlight) return;
-      this.#account(-1, comingBytes, goingBytes);
+      this.#account(-1, pendingWriteBytes, evictingBytes);
       onReply?.();
       this.#onProgress();
     });
@@ -103,17 +108,17 @@ export class EvictionQueue {
     isInFlight = verdict === LATER;
     if (isInFlight) {
       if (this.outcome === "refused") this.outcome = "applied";
-      this.#account(1, comingBytes, goingBytes);
+      this.#account(1, pendingWriteBytes, evictingBytes);
     }
     if (!this.isFull) this.unmarkedBytes = 0;
     return isInFlight;
   }
 
   /** Adds a command to those in flight (`sign` 1), or removes it (-1). */
-  #account(sign: 1 | -1, comingBytes: number, goingBytes: number): void {
+  #account(sign: 1 | -1, pendingWriteBytes: number, evictingBytes: number): void {
     this.#inFlight += sign;
-    this.#markedBytes += sign * comingBytes;
-    this.goingBytes += sign * goingBytes;
+    this.#markedBytes += sign * pendingWriteBytes;
+    this.evictingBytes += sign * evictingBytes;
     assert(this.#inFlight > 0 || this.#markedBytes === 0, "no write is marked without a command in flight");
   }
 }

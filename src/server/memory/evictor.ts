@@ -127,7 +127,7 @@ export class Evictor {
   /** Whether writes are refused because the data is over the limit and no key can be evicted. */
   get isFull(): boolean {
     const queue = this.#queue;
-    const isStuck = (this.#isExhausted && queue.goingBytes === 0) || queue.outcome === "refused";
+    const isStuck = (this.#isExhausted && queue.evictingBytes === 0) || queue.outcome === "refused";
     return isStuck && this.#overBytes > 0;
   }
 
@@ -172,7 +172,7 @@ export class Evictor {
    * storing more than its request size, rather than at the next write or tick.
    */
   beforeReplies(): void {
-    if (this.#growthTicks === 0 || this.#isExhausted || this.#queue.goingBytes > 0 || this.#overBytes <= 0)
+    if (this.#growthTicks === 0 || this.#isExhausted || this.#queue.evictingBytes > 0 || this.#overBytes <= 0)
       return;
     this.#step(true);
     this.#isAfterGrowth = true;
@@ -180,7 +180,7 @@ export class Evictor {
 
   /** Whether an eviction that `beforeReplies` started is still in flight. */
   get isEvictingAfterGrowth(): boolean {
-    return this.#isAfterGrowth && this.#queue.goingBytes > 0;
+    return this.#isAfterGrowth && this.#queue.evictingBytes > 0;
   }
 
   /**
@@ -267,8 +267,8 @@ export class Evictor {
   #evictForWrites(): void {
     this.#budget.restoreHeadroom();
     this.#trimHistory();
-    const { comingBytes, goingBytes } = this.#queue;
-    const deficitBytes = this.#overBytes + Math.min(comingBytes, this.#windowBytes) - goingBytes;
+    const { pendingWriteBytes, evictingBytes } = this.#queue;
+    const deficitBytes = this.#overBytes + Math.min(pendingWriteBytes, this.#windowBytes) - evictingBytes;
     const freedBytes = deficitBytes > 0 ? this.#evict(deficitBytes) : 0;
     // While memory is over the limit, new writes may use half of the freed bytes.
     this.#creditBytes = Math.min(Math.max(freedBytes - deficitBytes, freedBytes / 2), this.#windowBytes / 4);
@@ -307,7 +307,7 @@ export class Evictor {
     const queue = this.#queue;
     if (queue.unmarkedBytes > this.#windowBytes / 2) queue.report(Buffer.alloc(0));
     const isEvicting = this.#isFarOver && (!this.#isExhausted || queue.isWaiting);
-    const isBehind = queue.isFull || queue.comingBytes + nextBytes > this.#windowBytes || isEvicting;
+    const isBehind = queue.isFull || queue.pendingWriteBytes + nextBytes > this.#windowBytes || isEvicting;
     // While the log is failing, let writes proceed so that clients get its error.
     if (isBehind && queue.outcome === "applied") this.isBehind = true;
     else this.#release();
@@ -332,12 +332,12 @@ export class Evictor {
     // Followers leave a small excess to the leader; otherwise all members would evict keys for the same
     // excess.
     const isResponsible = leads || isAfterOwnWrite;
-    const deficitBytes = this.#overBytes - queue.goingBytes - (isResponsible ? 0 : this.#windowBytes);
+    const deficitBytes = this.#overBytes - queue.evictingBytes - (isResponsible ? 0 : this.#windowBytes);
     const shouldEvict = isResponsible || this.#held.size > 0;
-    if (shouldEvict && deficitBytes > 0 && queue.goingBytes < this.#windowBytes && !queue.isFull) {
+    if (shouldEvict && deficitBytes > 0 && queue.evictingBytes < this.#windowBytes && !queue.isFull) {
       this.#trimHistory();
       // If all candidates are in flight, their replies schedule the next step.
-      const isWaiting = this.#evict(deficitBytes) === 0 && queue.goingBytes > 0;
+      const isWaiting = this.#evict(deficitBytes) === 0 && queue.evictingBytes > 0;
       if (!this.#isExhausted && !isWaiting) this.#scheduleStep();
     }
     if (shouldEvict || queue.isWaiting) this.#pace(0);

@@ -17,7 +17,7 @@ export class SplitSurplus {
 
   get bytes(): number {
     const { sweepAt, last } = this.#replica.store.shard.ownership;
-    // A new shard gets its first writes before the next tick.
+    // A new shard gets its first writes before the next tick, so measure now.
     if (sweepAt !== undefined && last !== this.#measuredLast) this.tick();
     return this.#bytes;
   }

@@ -50,7 +50,7 @@ export class UsageReport {
     if (level > levelOf(this.#peak)) this.#peak = usage;
     if (level > stored + stepBytes) void this.#write(usage, "ALWAYS", 0);
     else if (this.#inFlight === undefined && level < Math.min(stored, levelOf(this.#peak)) - stepBytes)
-      // This has no effect after a report that this member has not applied yet.
+      // IFNEWER keeps a lower value from replacing a report that this member has not applied yet.
       void this.#write(usage, "IFNEWER", (settings.get(usageRow)?.changedAtMs ?? -1) + 1);
   }
 

@@ -75,7 +75,7 @@ export class DefaultMaxmemory {
     const { settings, replica, budget, evictor, logger, nodeId } = this.#parts;
     this.#store(rowOf(nodeId), this.#ownBytes);
     if (!settings.hasDefaultLimit) {
-      // The data can now grow beyond the recorded default.
+      // With a configured limit, the data can grow beyond the recorded default, so clear that record.
       if (replica.leads) this.#store(withinRow, 0);
     } else if (budget.countedBytes <= settings.maxmemoryBytes || this.#keepsEvicting) {
       if (replica.leads) this.#store(withinRow, settings.maxmemoryBytes);

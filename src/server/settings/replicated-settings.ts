@@ -122,7 +122,7 @@ export class ReplicatedSettings {
       // Other members execute most writes of this node's clients, so its own limit would not restrict them.
       shared.push(...namedCache);
     } else if (!isCurrent && named.includes(policy)) {
-      // The other members may have enabled eviction meanwhile.
+      // The other members may have enabled eviction meanwhile, so store the policy even if it is unchanged here.
       shared.push(policy);
     } else {
       // Without eviction, maxmemory only rejects the writes of this node's clients, so each node has its own.

@@ -193,7 +193,7 @@ export class Rate {
     if (nowMs <= this.#lastMs) return;
     const increase = Math.max(0, count - this.#lastCount);
     const elapsedMs = nowMs - this.#lastMs;
-    // An idle node skips samples, so this one also replaces those.
+    // An idle node skips samples, so record this rate for the skipped ones too.
     const samples = Math.max(1, Math.min(rateSamples, Math.round(elapsedMs / sampleMs)));
     for (let i = 0; i < samples; i++) {
       this.#perSecond[this.#next] = (increase * 1000) / elapsedMs;

@@ -20,7 +20,10 @@ export function translateRenames(t: Translation): void {
     else if (original === "") t.reject(directive, "there is no such command, or it is already renamed");
     else if (commandOf(to) !== "") t.reject(directive, "the new name is that of another command");
     else if (to.length > renamedBytesMax || /[ \n]/.test(to))
-      t.reject(directive, `the new name may have ${renamedBytesMax} bytes, and no whitespace`);
+      t.reject(
+        directive,
+        `the new name exceeds the limit of ${renamedBytesMax} bytes, or contains whitespace`,
+      );
     else if (to !== "") renames.set(to, original);
   }
   const last = directives.at(-1);

@@ -2,7 +2,7 @@ import { limits } from "../../base/limits.ts";
 import { type Rules, refused, sameBehavior, unapplied, unless, unneeded } from "./directive.ts";
 
 const scriptMsDefault = limits.transactionWorkMax / 1e6;
-const argumentLimit = `the limit is fixed: an argument may have ${limits.valueBytesMax / 2 ** 20} MiB`;
+const argumentLimit = `the limit of an argument is fixed at ${limits.valueBytesMax / 2 ** 20} MiB`;
 const internals = unneeded("kvorum does not have this part of Redis' implementation");
 
 /** The directives of Redis 6 to 8 and Valkey 8 and 9 that are not translated to a setting. */

@@ -110,7 +110,7 @@ export async function checkMoveMemory(
     const shares = Math.max(memory.shares, present.length);
     const hasNoLargerShare = (other: string): boolean =>
       bytesOf(other) / membersOn(before, other) <= memory.bytes / shares;
-    // A shard that runs with such a share already loses nothing, even if it is a full cache.
+    // Skip a shard whose share of memory does not shrink. It fits, even if it is a full cache.
     const after = before.filter(
       (info) =>
         running === undefined &&

@@ -55,7 +55,7 @@ export class SplitProbe {
     if (cut === undefined) return { ...common, keptBytes: bytes, movedBytes: 0 };
     for (const steps = own.state.measureCut(cut); own.isCurrent; await yieldToEventLoop(server.clock)) {
       const { done, value } = steps.next();
-      // Each shard has everything except the other's keys.
+      // Each of the two shards keeps all memory except that of the keys of the other.
       if (done)
         return {
           ...common,

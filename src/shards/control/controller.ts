@@ -334,7 +334,7 @@ export class Controller {
     const { directory, server } = this.#parts;
     await this.#checkCluster();
     await this.#awaitMachines(directory.map);
-    // A machine without members may not have found a new leader yet.
+    // A machine without members may not have found the new leader yet. Wait, so that the plan includes it.
     const isDiscovered = (): true | undefined =>
       this.#nowMs - (this.#activeMs ?? 0) >= discoveryMs || undefined;
     await poll(server.clock, { timeoutMs: discoveryMs, backoff: { minMs: pollMs } }, isDiscovered);

@@ -143,7 +143,7 @@ test("leaders are spread evenly, also through a chain of transfers, and only to 
 test("a new shard never gets the number of a merged one, even if a restored record does not know it", () => {
   assert.equal(nextShardNumber([], 1, { 1: 0, 2: 0 }), 3);
   assert.throws(() => nextShardNumber(mapOf("a a"), 255), /numbers have been used.*to a new cluster/);
-  assert.throws(() => nextShardNumber(mapOf("a ".repeat(256).trim()), 255), /may have 256 shards/);
+  assert.throws(() => nextShardNumber(mapOf("a ".repeat(256).trim()), 255), /limit of 256 shards/);
 });
 
 test("shards that have grown from one voter to three shrink only on request", () => {

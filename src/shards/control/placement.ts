@@ -91,7 +91,7 @@ export function nextShardNumber(map: ShardMap, lastShard: number, merged: Tombst
   const shard = Math.max(lastShard, ...map.map((one) => one.shard), ...Object.keys(merged).map(Number)) + 1;
   if (shard < limits.shardsMax) return shard;
   if (map.length >= limits.shardsMax)
-    throw new KvorumError("ERR", `a cluster may have ${limits.shardsMax} shards`);
+    throw new KvorumError("ERR", `the cluster has reached the limit of ${limits.shardsMax} shards`);
   throw new KvorumError(
     "ERR",
     `all ${limits.shardsMax} shard numbers have been used, and those of merged shards are not reused: to split again, copy the data to a new cluster with kvorum import`,

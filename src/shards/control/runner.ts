@@ -256,7 +256,7 @@ export class OperationRunner {
         { voters, retired: withRetired(state, emptied) },
       );
     }
-    // The data or the machines may have changed.
+    // The data or the machines may have changed since the plan was made, so check the memory again.
     const [error] = operation.isChecked
       ? await checkMoveMemory(this.#parts, this.#machines, map, [move], operation)
       : [];
@@ -280,7 +280,7 @@ export class OperationRunner {
     if (operation.ending !== undefined || machines.length === 0) return;
     const members = machines.map((machine) => {
       const report = this.#machines.memberOn(machine, shard);
-      // The report may still describe the member of an earlier attempt.
+      // Ignore a report that still describes the member of an earlier attempt.
       const isCurrent = operation.kind !== "split" || report?.split === operation.ticket;
       return { ...(isCurrent ? report : undefined), id: memberIdOf(machine, shard) };
     });
@@ -303,7 +303,7 @@ export class OperationRunner {
     if (kind === "split" || reused.length === 0) return state === "done" ? [] : reused;
     const { directory } = this.#parts;
     await directory.refresh();
-    // The map may still list the learner of an undone move.
+    // Compare only with the voters, because the map may still list the learner of an undone move.
     return reused.filter((id) => !directory.map.some((info) => votersOf(info).includes(id)));
   }
 

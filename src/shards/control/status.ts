@@ -31,7 +31,7 @@ export async function monotonicStatus(
   const status = observe();
   if (status === undefined || status.state === "done") return status;
   const { phase, percent } = markOf(status, own.state.record(recordName));
-  // These follow from the control record.
+  // These phases follow from the replicated control record, so they take precedence over the stored progress.
   const isReplicated = status.state !== "running" || status.phase === "canceling";
   return { ...status, phase: isReplicated ? status.phase : phase, percent };
 }

@@ -13,9 +13,9 @@ import { mayQueue } from "../../server/connection/local-commands.ts";
 import { EXECUTE, type Routing, type RoutingVerdict, TAKEN } from "../../server/connection/routing.ts";
 import { discardAsChanged } from "../../server/connection/transactions.ts";
 import type { ShardParts } from "../parts.ts";
+import type { ForeignSessions } from "./foreign-sessions.ts";
 import { Forwarder } from "./forwarder.ts";
 import type { Gate } from "./gate.ts";
-import type { Guests } from "./guests.ts";
 import { BlockingJob } from "./jobs/blocking.ts";
 import { WaitJob } from "./jobs/broadcast.ts";
 import { bytesOf, createJob, describe } from "./jobs/create.ts";
@@ -36,7 +36,7 @@ import type { Sharing } from "./sharing.ts";
 /** The components that the routers of all clients share. */
 interface RouterParts extends ShardParts {
   readonly gate: Gate;
-  readonly guests: Guests;
+  readonly foreignSessions: ForeignSessions;
   readonly links: Links;
   readonly block: RequestBlock;
   readonly sharing: Sharing;
@@ -133,7 +133,7 @@ export class ClientRouter implements Routing {
     if (!this.#isRedirected || !(own.state.isSharded || port.isForClusterClients)) return false;
     if (args === undefined) return this.forwarding?.redirectBlocked() === true;
     if (own.leads || own.leaderPeer === undefined) return false;
-    // The cached map may still name this member as the leader.
+    // The cached map may still name this member as the leader, so refresh it for later redirects.
     void directory.refresh(own.number);
     const { min } = placement.locate(this.#connection.state, commandOf(args), args);
     placement.clear();
@@ -158,7 +158,7 @@ export class ClientRouter implements Routing {
     if (!isQueued && this.#awaitsMessages(place)) return HOLD;
     if (place.isAnywhere && !this.#repeats(place))
       return isQueued ? EXECUTE : this.#routeKeyless(command, args);
-    // The gate resumes a command as soon as a merge has handed its slot over.
+    // Wait instead of redirecting: the gate resumes the command as soon as a merge has transferred its slot.
     if (!own.isCurrent || (redirects && own.state.isArriving(place.max)))
       return this.#parts.gate.hold(this.#connection);
     const refusal = redirects ? this.#redirector.refusalOf(place.span, place.isNumbered) : undefined;
@@ -265,7 +265,7 @@ export class ClientRouter implements Routing {
     const { transaction } = this.#connection.state;
     const isPrompt = transaction === undefined && this.#connection.local.isPrompt(command);
     if (this.forwarding?.isBusy && !isPrompt) return HOLD;
-    return this.#parts.guests.admit(this.#connection, command, args);
+    return this.#parts.foreignSessions.admit(this.#connection, command, args);
   }
 
   #forward(command: Command, args: Arguments, slots: Slots | undefined): RoutingVerdict {

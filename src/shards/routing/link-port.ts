@@ -16,8 +16,8 @@ import {
   type RoutingVerdict,
 } from "../../server/connection/routing.ts";
 import type { ShardParts } from "../parts.ts";
+import type { ForeignSessions } from "./foreign-sessions.ts";
 import type { Gate } from "./gate.ts";
-import type { Guests } from "./guests.ts";
 import type { LinkNumbering, SessionPrefix } from "./link-numbering.ts";
 import {
   isRetryable,
@@ -38,7 +38,7 @@ import { movedError } from "./redirection.ts";
 /** The components that the receiving ends of all links share. */
 interface ReceiverParts {
   readonly gate: Gate;
-  readonly guests: Guests;
+  readonly foreignSessions: ForeignSessions;
   readonly numbering: LinkNumbering;
 }
 
@@ -83,7 +83,7 @@ class LinkPort implements Port, Routing, LinkReceiver {
   readonly connection: Connection;
   readonly #parts: ShardParts;
   readonly #gate: Gate;
-  readonly #guests: Guests;
+  readonly #foreignSessions: ForeignSessions;
   readonly #numbering: LinkNumbering;
   readonly #prefix: SessionPrefix;
   /** The refusal with which a departure ends the blocked command. */
@@ -115,14 +115,14 @@ class LinkPort implements Port, Routing, LinkReceiver {
 
   constructor(
     parts: ShardParts,
-    { gate, guests, numbering }: ReceiverParts,
+    { gate, foreignSessions, numbering }: ReceiverParts,
     stream: Stream,
     isRemote: boolean,
   ) {
     this.#parts = parts;
     this.#isRemote = isRemote;
     this.#gate = gate;
-    this.#guests = guests;
+    this.#foreignSessions = foreignSessions;
     this.#numbering = numbering;
     this.watches = new LinkWatches(parts.random);
     this.connection = parts.server.acceptLink(this, stream);
@@ -216,7 +216,7 @@ class LinkPort implements Port, Routing, LinkReceiver {
     if (typeof verdict === "string" && isRetryable(verdict) && !connection.isWaiting) this.#freezes = -1;
     if (verdict !== EXECUTE) return verdict;
     if (!isAnywhere) this.#assertOrder(place.max);
-    return this.#guests.admit(connection, command, args);
+    return this.#foreignSessions.admit(connection, command, args);
   }
 
   /** Keeps a numbered `no-writes` script out of the log. The sender must know, because it has to delay later writes. */

@@ -97,7 +97,7 @@ export class Links implements ShardTask {
   tick(): void {
     if (this.#shards.size === 0) return;
     const nowMs = this.#parts.server.clock.monotonicMs();
-    // Changes of the shard's state cause additional ticks.
+    // Changes of the shard's state cause additional ticks, which must not count as elapsed intervals.
     const isRegular = nowMs - this.#tickedMs >= tickMs * 0.9;
     if (isRegular) this.#tickedMs = nowMs;
     this.#connectToLearners();

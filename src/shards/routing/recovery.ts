@@ -51,7 +51,7 @@ export class Recovery {
     const deadlineMs = this.#links.deadlineOf(startMs);
     const request = encodeAll([linkCommand, "seal", id, ...this.#numbered.map(({ sequence }) => sequence)]);
     for (; clock.monotonicMs() < deadlineMs; await sleep(clock, retryMs)) {
-      // A merge moves a shard's sessions together with its slots.
+      // A merge moves a shard's sessions together with its slots, so ask the current owner of the slots.
       const { shard } = ownerOf(directory.map, this.#shard.first)!;
       const [reply, slots] = await new Promise<Buffer[]>((resolve) =>
         this.#links.lease(shard, startMs, (link) =>

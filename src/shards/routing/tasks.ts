@@ -2,8 +2,8 @@ import type { RoutedShards } from "../../server/server.ts";
 import type { ShardParts, ShardTask } from "../parts.ts";
 import { ClientRouter } from "./client-router.ts";
 import { addDeparture } from "./departure.ts";
+import { ForeignSessions } from "./foreign-sessions.ts";
 import { Gate } from "./gate.ts";
-import { Guests } from "./guests.ts";
 import { RequestBlock } from "./jobs/request-block.ts";
 import { LinkNumbering } from "./link-numbering.ts";
 import { serveLinks } from "./link-port.ts";
@@ -17,13 +17,13 @@ export function startRouting(
   parts: ShardParts,
 ): Pick<RoutedShards, "createRouting"> & { readonly tasks: ShardTask[] } {
   const gate = new Gate(parts);
-  const guests = new Guests(parts);
+  const foreignSessions = new ForeignSessions(parts);
   const numbering = new LinkNumbering(parts, gate);
-  const links = new Links(parts, serveLinks(parts, { gate, guests, numbering }));
+  const links = new Links(parts, serveLinks(parts, { gate, foreignSessions, numbering }));
   const shared = {
     ...parts,
     gate,
-    guests,
+    foreignSessions,
     links,
     block: new RequestBlock(),
     publishingScripts: new PublishingScripts(parts),

@@ -4,7 +4,7 @@ import { KvorumError } from "../../base/errors.ts";
 import { nodeIdPattern } from "../../base/node-id.ts";
 import { type Identity, readIdentity } from "../../log/directory/identity.ts";
 import { isCode, listIfExists } from "../../log/file-helpers.ts";
-import { decodeAbout, peerPortFor } from "../../peers/about.ts";
+import { decodeMemberMetadata, peerPortFor } from "../../peers/member-metadata.ts";
 import { systemDisk } from "../../platform/disk/disk-system.ts";
 import { homeShard } from "../../protocol/shard-map.ts";
 import { MachineFiles } from "../machine-files.ts";
@@ -127,7 +127,7 @@ function foundersOf(
 }
 
 function plannedNode(directory: string, id: string, about: string): PlannedNode {
-  const known = decodeAbout(about);
+  const known = decodeMemberMetadata(about);
   const [client, peer] = [parseAddress(known?.client ?? ""), parseAddress(known?.peer ?? "")];
   if (client === undefined || peer === undefined)
     throw new KvorumError("ERR", `${directory}: the address of ${id} is not known; choose another --dir`);

@@ -104,6 +104,16 @@ export const exceptions: readonly Exception[] = [
     ],
   },
   {
+    reason: "Since 0.5.0, a dead letter also has the field `stack`.",
+    edits: [
+      [
+        "jobs",
+        'error: "RangeError: try 3" }',
+        'error: "RangeError: try 3", stack: String(letters[0].fields.stack) }',
+      ],
+    ],
+  },
+  {
     reason: "The deadline is computed when the file is loaded, which here is long before its test runs.",
     edits: [["other-clients", "const deadlines = [", "const inAMinute = Date.now() + 60_000, deadlines = ["]],
   },

@@ -134,7 +134,14 @@ export async function openDurably(
 /** Runs the steps against a durable cluster member, and returns what each client received. */
 export async function holdDurably(steps: readonly Step[], clients: number, netSeed: number): Promise<Seen[]> {
   const { conversation } = await openDurably(clients, netSeed);
-  for (const step of steps) conversation.take(step);
+  for (const step of steps) {
+    conversation.take(step);
+    // EXEC after WATCH waits for a promise, which the simulated event loop does not settle.
+    for (let turns = -1; turns + 1 < conversation.turns; conversation.rest()) {
+      turns = conversation.turns;
+      await new Promise((resolve) => setImmediate(resolve));
+    }
+  }
   return conversation.seen();
 }
 

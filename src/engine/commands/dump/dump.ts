@@ -305,7 +305,7 @@ function readDeadline(x: Execution): number | undefined {
 function recordRestore(x: Execution, { idleSeconds, frequency }: typeof options = options): void {
   const { accesses, changes } = x.state;
   const hasAccess = accesses.kind !== undefined && (idleSeconds >= 0 || frequency >= 0);
-  const handle = hasAccess || changes.isHeard ? findKey(x, 1) : 0;
+  const handle = hasAccess || changes.hasListeners ? findKey(x, 1) : 0;
   if (handle === 0) return;
   changes.copied(x.keyspace, handle);
   if (hasAccess)

@@ -207,7 +207,7 @@ export class RestoredValue implements ValueSink {
     else if (kind === "zset") this.#sorted.elements.openNew(x, 1, this.#deadline);
     else if (kind === "hash") {
       this.#hash.elements.openNew(x, 1, this.#deadline);
-      this.#hash.hold();
+      this.#hash.beginBatch();
     }
   }
 

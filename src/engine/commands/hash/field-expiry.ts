@@ -59,7 +59,7 @@ function expire(x: Execution, unit: TimeUnit): void {
   x.out.array(end - first);
   x.work += (end - first) * stepsPerDeadline;
   x.extraWork += (end - first) * hash.elements.searchSteps;
-  hash.hold();
+  hash.beginBatch();
   for (let i = first; i < end; i++) x.out.integer(expireField(x, i, condition, deadline, isExpired));
   hash.release();
 }
@@ -118,7 +118,7 @@ function persist(x: Execution): void {
   if (first === 0) return;
   x.out.array(x.args.count - first);
   x.work += (x.args.count - first) * stepsPerDeadline;
-  hash.hold();
+  hash.beginBatch();
   for (let i = first; i < x.args.count; i++) x.out.integer(persistField(x, i));
   hash.release();
 }

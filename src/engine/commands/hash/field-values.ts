@@ -79,7 +79,7 @@ function areTooLong(x: Execution, first: number, end: number): boolean {
 function replyAndChange(x: Execution, first: number, end: number, change: () => void): void {
   x.out.array(end - first);
   x.work += (end - first) * stepsPerDeadline;
-  hash.hold();
+  hash.beginBatch();
   for (let i = first; i < end; i++) {
     if (!hash.find(readArgument(x, i, field))) {
       x.out.null();
@@ -102,9 +102,9 @@ function hsetex(x: Execution): void {
     hash.expect(x, first, end);
     const isExpired = deadline !== 0 && hasPassed(x, deadline);
     x.work += (end - first) * stepsPerDeadline;
-    hash.hold();
+    hash.beginBatch();
     setFields(x, isExpired ? { ...options, deadline: 0 } : options);
-    if (deadline !== 0 && x.state.changes.isHeard) x.state.changes.also(isExpired ? "hdel" : "hexpire");
+    if (deadline !== 0 && x.state.changes.hasListeners) x.state.changes.also(isExpired ? "hdel" : "hexpire");
     if (isExpired) for (let i = first; i < end; i += 2) hash.remove(readArgument(x, i, field));
     hash.release();
   }

@@ -75,7 +75,7 @@ function setFields(x: Execution): number {
   if (!openFound(x, handle)) return -1;
   hash.expect(x, 2, count);
   let added = 0;
-  hash.hold();
+  hash.beginBatch();
   let at = 2;
   for (; at < count && !shouldMerge(x, hash.elements, at, 2); at += 2)
     if (hash.set(readArgument(x, at, field), readArgument(x, at + 1, value))) added++;
@@ -149,7 +149,7 @@ function hdel(x: Execution): void {
   // `countChanges` already covers half of the CPU cost of finding each field. Add the other half.
   x.extraWork += ((x.args.count - 3) >>> 1) * hash.elements.searchSteps;
   let removed = 0;
-  hash.hold();
+  hash.beginBatch();
   for (let i = 2; i < x.args.count; i++) if (hash.remove(readArgument(x, i, field))) removed++;
   hash.release();
   x.out.integer(removed);

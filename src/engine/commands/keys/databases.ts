@@ -67,7 +67,7 @@ function copyTo(x: Execution, target: Keyspace, replaces: boolean): void {
     return;
   }
   const source = readKey(x, 1);
-  const allowed = source !== 0 && (replaces || !holds(x, target, 2));
+  const allowed = source !== 0 && (replaces || !hasKey(x, target, 2));
   if (allowed) copyTrees(x, source, target, replaces ? finishReplace : finishCopy);
   else x.out.integer(0);
 }
@@ -90,7 +90,7 @@ function move(x: Execution): void {
     return;
   }
   const source = findKey(x, 1);
-  const allowed = source !== 0 && !holds(x, target, 1);
+  const allowed = source !== 0 && !hasKey(x, target, 1);
   if (allowed) copyTrees(x, source, target, finishMove);
   else x.out.integer(0);
 }
@@ -144,7 +144,7 @@ function* copyAndFinish(
   finish(x, source || findKey(x, 1), target, trees);
 }
 
-function holds(x: Execution, keyspace: Keyspace, key: number): boolean {
+function hasKey(x: Execution, keyspace: Keyspace, key: number): boolean {
   const { args } = x;
   return keyspace.find(args.bytes, args.start[key]!, args.end[key]!) !== 0;
 }

@@ -110,6 +110,7 @@ function anyWrite(chance: Chance, wallMs: number): Word[] {
     () => ["ZADD", key("z"), ...many(() => [chance.below(100), text()])],
     () => ["ZPOPMIN", key("z"), chance.below(30)],
     () => ["XADD", key("x"), "*", ...many(() => ["f", text()])],
+    () => ["XADD", key("x"), "IDMP", type, chance.below(9), "*", "f", text()],
     () => ["XGROUP", "CREATE", key("x"), "g", 0, "MKSTREAM"],
     () => ["XREADGROUP", "GROUP", "g", type, "COUNT", 3, "CLAIM", ttl, "STREAMS", key("x"), ">"],
   ];

@@ -66,7 +66,7 @@ function assertNoNodeIsLost(client: EngineClient): void {
     client.run("DEL", "copy", ...Object.keys(fillers));
     const { nodes } = client.engine.keyspaces[db]!;
     nodes.collectGarbage(Number.POSITIVE_INFINITY);
-    assert.deepEqual([nodes.usedBytes, nodes.isHeld], [0, false]);
+    assert.deepEqual([nodes.usedBytes, nodes.isPinned], [0, false]);
   }
 }
 

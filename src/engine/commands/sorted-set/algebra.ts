@@ -47,11 +47,11 @@ interface Operation {
    */
   readonly walked?: (counts: readonly number[]) => number;
   /** Computes the operation and collects its members in `task.result`. */
-  readonly gather: (task: UnionTask, budget: Budget) => Gathering;
+  readonly gather: (task: UnionTask, budget: Budget) => GatherSteps;
   readonly isWeighed: boolean;
 }
 
-type Gathering = Steps;
+type GatherSteps = Steps;
 
 const union: Operation = { elements: workOfMerge, gather: unite, isWeighed: true };
 const intersection: Operation = {
@@ -204,7 +204,7 @@ function countsOf(sources: readonly Source[]): number[] {
   return sources.map(({ count }) => count);
 }
 
-function unite({ x, sources, result, options }: UnionTask, budget: Budget): Gathering {
+function unite({ x, sources, result, options }: UnionTask, budget: Budget): GatherSteps {
   const { aggregate } = options;
   const ordered = bySize(sources);
   if (sumOf(countsOf(sources)) > fewMembers) {
@@ -238,7 +238,7 @@ function aggregateOf(
   return sum;
 }
 
-function intersect({ x, sources, result, options }: UnionTask, budget: Budget): Gathering {
+function intersect({ x, sources, result, options }: UnionTask, budget: Budget): GatherSteps {
   const { aggregate } = options;
   const ordered = bySize(sources);
   const [smallest, ...others] = ordered;
@@ -261,7 +261,7 @@ function intersect({ x, sources, result, options }: UnionTask, budget: Budget): 
   });
 }
 
-function subtract({ x, sources, result }: UnionTask, budget: Budget): Gathering {
+function subtract({ x, sources, result }: UnionTask, budget: Budget): GatherSteps {
   const [first, ...others] = sources;
   if (!isQuicker(first!.count * others.length, countsOf(sources))) {
     return merged(x, sources, budget, (merge) => {
@@ -286,7 +286,7 @@ function* merged(
   sources: readonly Source[],
   budget: Budget,
   visit: (merge: HashMerge) => boolean,
-): Gathering {
+): GatherSteps {
   yield* eachMerged(x, sources.length, (i) => sources[i]!.handle, budget, visit);
 }
 
@@ -300,7 +300,7 @@ function* eachMember(
   lookups: number,
   budget: Budget,
   visit: (found: Span, score: number, source: Source) => boolean,
-): Gathering {
+): GatherSteps {
   for (const source of sources) {
     for (let rank = 0; rank < source.count; ) {
       let shouldContinue = true;

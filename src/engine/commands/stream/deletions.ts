@@ -126,7 +126,7 @@ function replyForEachId(x: Execution, each: (id: StreamId, groups: readonly Read
 function remove(x: Execution, id: StreamId, groups: readonly Reader[]): Outcome {
   if (request.references === "delref") for (const { number } of groups) acknowledge(x, number, id);
   if (!deleteEntry(stream, id)) return outcomes.absent;
-  if (lastEvent === "xack" && x.state.changes.isHeard) x.state.changes.also("xdel");
+  if (lastEvent === "xack" && x.state.changes.hasListeners) x.state.changes.also("xdel");
   lastEvent = "xdel";
   return outcomes.deleted;
 }

@@ -30,7 +30,7 @@ export function visitConsumer(
   x.extraWork += stepsPerConsumerUpdate;
   if (!consumer.find(stream, group.number, name)) {
     consumer.add(stream, group.number, name, x.now);
-    if (x.state.changes.isHeard) x.state.changes.also("xgroup-createconsumer");
+    if (x.state.changes.hasListeners) x.state.changes.also("xgroup-createconsumer");
   }
   consumer.seenAt = x.now;
 }

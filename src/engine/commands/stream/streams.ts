@@ -77,7 +77,7 @@ function xadd(x: Execution): void {
   addEntry(stream, { id, texts: args, first, fields: texts / 2 }, x.state.settings.encodingSizes);
   freeExpiredIds(x, stream);
   if (name !== undefined) recordName(x, stream, name, id);
-  if (applyTrim(x) > 0 && x.state.changes.isHeard) x.state.changes.also("xtrim");
+  if (applyTrim(x) > 0 && x.state.changes.hasListeners) x.state.changes.also("xtrim");
   replyId(out, id);
 }
 

@@ -126,7 +126,7 @@ function setUntil(x: Execution, value: number, deadline: number): number {
 function putWithDeadline(x: Execution, value: number, deadline: number): number {
   const { changes } = x.state;
   const handle = putArgument(x, 1, value, deadline);
-  if (changes.isHeard) changes.also("expire");
+  if (changes.hasListeners) changes.also("expire");
   return handle;
 }
 
@@ -240,6 +240,6 @@ function putPair(x: Execution, key: number, deadline: number, keepsTtl: boolean)
     // Unlike for SET, Redis reports "expire" before "set".
     setEvent(x, "expire");
     putArgument(x, key, key + 1, deadline);
-    if (x.state.changes.isHeard) x.state.changes.also("set");
+    if (x.state.changes.hasListeners) x.state.changes.also("set");
   }
 }

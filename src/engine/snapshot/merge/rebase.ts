@@ -26,7 +26,10 @@ export function rebaseItems(items: Buffer, shape: Shape, offsetMs: number): void
   }
 }
 
-/** The layouts are those of delivery-order.ts, consumer.ts and pending.ts in structures/streams. */
+/**
+ * Converts the times in the rows of delivery-order.ts, consumer.ts and pending.ts in structures/streams. Entries and
+ * idempotent IDs have wall times, which stay the same.
+ */
 function rebaseStreamRow({ high: part, key, value }: Item, offsetMs: number): void {
   const rebase = (at: number, isLittleEndian: boolean): void => {
     const timeMs = key.view.getFloat64(at, isLittleEndian);
@@ -34,7 +37,7 @@ function rebaseStreamRow({ high: part, key, value }: Item, offsetMs: number): vo
   };
   if (part === deliveryOrderPart) {
     if (key.length > streamIdBytes) rebase(key.from + 4, false);
-  } else if (part < 0) {
+  } else if (part > deliveryOrderPart && part < 0) {
     rebase(value.from + 4, true);
     rebase(value.from + 12, true);
   } else if (part > 0 && part < blocksPart && key.length > 0 && value.length > 0)

@@ -100,7 +100,7 @@ export class TransactionBudget {
   }
 
   /** Charges a script's write to the limit of `limitScriptPages`. Returns false if that is exceeded. */
-  holdPages(steps: number): boolean {
+  chargePages(steps: number): boolean {
     this.pageStepsLeft -= steps;
     if (this.pageStepsLeft >= 0) return true;
     this.error ||= `OOM a database is too close to its maximum size for the writes of this script: ${undone}. Split its work, or delete keys`;
@@ -144,20 +144,20 @@ export class TransactionBudget {
    * Charges for a write or a published message, whose memory is held until the transaction ends. Returns false
    * if the transaction holds too much.
    */
-  hold(steps: number): boolean {
+  charge(steps: number): boolean {
     this.#writeStepsLeft -= steps;
     if (this.#writeStepsLeft >= 0) return true;
     this.error ||= `TOO_LARGE the script or transaction writes or publishes more than can be held for a rollback (about 3 million changes or 2 GB): ${undone}. Split its work`;
     return false;
   }
 
-  /** Whether a member has a memory limit. Otherwise `holdMemory` need not be called. */
+  /** Whether a member has a memory limit. Otherwise `chargeMemory` need not be called. */
   get limitsMemory(): boolean {
     return this.#changesLeft < Number.POSITIVE_INFINITY;
   }
 
-  /** Like `hold`, for the memory budget: `bytes` of data, and `changes` keys or messages to notify clients of. */
-  holdMemory(bytes: number, changes: number): boolean {
+  /** Like `charge`, for the memory budget: `bytes` of data, and `changes` keys or messages to notify clients of. */
+  chargeMemory(bytes: number, changes: number): boolean {
     const total = bytes + changes * bytesPerChange;
     noteAllocation(total);
     this.bytesLeft -= total;

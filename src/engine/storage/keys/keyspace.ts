@@ -138,7 +138,7 @@ export class Keyspace {
 
   /** Whether a snapshot or a long-running read still uses an earlier state of the keys. */
   get isRead(): boolean {
-    return this.saver !== undefined || this.nodes.isHeld;
+    return this.saver !== undefined || this.nodes.isPinned;
   }
 
   /** Number of records whose own deadline has not passed. Exact while at most `expiredMax` expired keys await removal. */

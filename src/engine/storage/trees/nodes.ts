@@ -74,7 +74,7 @@ export class Nodes {
     // Every log entry gets here, and a single page is not worth defragmenting.
     if (this.#arena.residentBytes <= pageBytes && this.#defragmenter.cursor < 0) return false;
     const { context, saver } = this.#readers;
-    if (!context.isUndoable && saver === undefined && !this.isHeld && this.#hasAmplePages)
+    if (!context.isUndoable && saver === undefined && !this.isPinned && this.#hasAmplePages)
       return this.#defragmenter.step();
     if (this.#hasAmplePages) this.#defragmenter.skipStep();
     else this.#defragmenter.stop();
@@ -151,7 +151,7 @@ export class Nodes {
   }
 
   /** Whether a long-running read is in progress. */
-  get isHeld(): boolean {
+  get isPinned(): boolean {
     return this.#held.upTo >= 0;
   }
 
@@ -256,7 +256,7 @@ export class Nodes {
   }
 
   /** Frees a node, unless a snapshot or (if `mayBeRead`) a long-running read still needs it. */
-  #free(handle: number, mayBeRead: boolean = this.isHeld): void {
+  #free(handle: number, mayBeRead: boolean = this.isPinned): void {
     const { saver } = this.#readers;
     this.#defragmenter.postponed.delete(handle);
     if (saver !== undefined && this.revisionOf(handle) <= saver.revision) {

@@ -199,7 +199,7 @@ export class Pack implements Scratch {
       const stored = bytes[text]!;
       const isSame =
         stored < timedMark
-          ? stored === length && this.#holds(text + 1, key)
+          ? stored === length && this.#equals(text + 1, key)
           : length >= timedMark && this.compareKey(at, key) === 0;
       if (isSame) {
         this.at = at;
@@ -217,7 +217,7 @@ export class Pack implements Scratch {
   /**
    * Whether the bytes at `from` equal `key`. The stored key has the same length, which is below `timedMark`.
    */
-  #holds(from: number, key: Span): boolean {
+  #equals(from: number, key: Span): boolean {
     const { view } = this;
     const { view: other, to } = key;
     let at = from;

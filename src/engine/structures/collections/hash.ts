@@ -25,7 +25,7 @@ export class Hash {
    * deadline, because one of its deadlines is being changed.
    */
   #hasLeft = false;
-  #isHeld = false;
+  #isInBatch = false;
 
   /** Opens the hash named by the argument at index `key`. Returns false if the key has another type. */
   open(x: CommandContext, key: number): boolean {
@@ -162,12 +162,12 @@ export class Hash {
    * Starts a batch of changes. `release` then updates the expiry index `Keyspace.expiring` once for all of
    * them.
    */
-  hold(): void {
-    this.#isHeld = true;
+  beginBatch(): void {
+    this.#isInBatch = true;
   }
 
   release(): void {
-    this.#isHeld = false;
+    this.#isInBatch = false;
     this.#enterOrder();
   }
 
@@ -178,7 +178,7 @@ export class Hash {
   }
 
   #enterOrder(): void {
-    if (!this.#hasLeft || this.#isHeld) return;
+    if (!this.#hasLeft || this.#isInBatch) return;
     const { handle, keyspace } = this.elements;
     if (handle !== 0) keyspace.expiring.enter(handle);
     this.#hasLeft = false;

@@ -101,6 +101,6 @@ test("a name over the limit is refused, and the client keeps its old one", async
   const longest = "n".repeat(limits.clientNameBytesMax);
   assert.equal(
     await converse(node.port, [`client setname ${longest}`, `hello 2 setname ${longest}n`, "client getname"]),
-    `+OK\r\n-TOO_LARGE a name may have ${limits.clientNameBytesMax} bytes\r\n$${longest.length}\r\n${longest}\r\n+OK\r\n`,
+    `+OK\r\n-TOO_LARGE name exceeds the limit of ${limits.clientNameBytesMax} bytes\r\n$${longest.length}\r\n${longest}\r\n+OK\r\n`,
   );
 });

@@ -7,7 +7,7 @@ const LAST_VISIBLE = 0x7e;
 /** Checks a name that CLIENT LIST will show: it must be one word of visible ASCII. Returns an error, or "". */
 export function nameProblem(args: Arguments, index: number, what: string): string {
   if (args.lengthOf(index) > limits.clientNameBytesMax) {
-    return `TOO_LARGE a name may have ${limits.clientNameBytesMax} bytes`;
+    return `TOO_LARGE name exceeds the limit of ${limits.clientNameBytesMax} bytes`;
   }
   for (let i = args.start[index]!; i < args.end[index]!; i++) {
     const byte = args.bytes[i]!;

@@ -102,7 +102,7 @@ function problemOf(before: Tracker, { isBroadcast, optsIn, optsOut, prefixes }: 
     return `TOO_LARGE a client may track ${limits.trackedPrefixesMax} prefixes`;
   // A prefix longer than the maximum key length could never match.
   if (prefixes.some(({ length }) => length > limits.keyBytesMax))
-    return `TOO_LARGE a prefix may have ${limits.keyBytesMax} bytes`;
+    return `TOO_LARGE prefix exceeds the limit of ${limits.keyBytesMax} bytes`;
   return overlapOf([...before.prefixes.keys()].sort(), prefixes);
 }
 

@@ -133,7 +133,7 @@ function afterElection(write: (connection: ClientContext, map: SlotMap) => void)
 
 /** Whether a client can work with a map. One shard without a leader must not delay clients of the others. */
 function isUsable({ replica }: ServerContext, map: SlotMap | undefined): boolean {
-  // A restarted member may have missed the first split.
+  // A restarted member may have missed the first split, so its map is unreliable until it has caught up.
   if (replica.isCatchingUp && !replica.store.shard.isSharded) return false;
   const shards = map?.shards ?? [];
   return shards.some(({ isUp }) => isUp) && shards.every(({ master }) => master !== undefined);

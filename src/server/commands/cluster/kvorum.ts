@@ -4,7 +4,7 @@ import type { Alarm } from "../../../base/health.ts";
 import { nodeIdExpected, nodeIdPattern } from "../../../base/node-id.ts";
 import { version } from "../../../base/version.ts";
 import { engineVersionMax } from "../../../engine/version.ts";
-import { decodeAbout, encodeAbout, peerPortFor } from "../../../peers/about.ts";
+import { decodeMemberMetadata, encodeMemberMetadata, peerPortFor } from "../../../peers/member-metadata.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import type { Member } from "../../../raft/configuration.ts";
@@ -48,7 +48,7 @@ function add(connection: ClientContext, args: Arguments): void {
     out.error(`ERR a port from 1 to ${clientPortMax} is expected`);
   else {
     const peer = { ...client, port: peerPortFor(client.port) };
-    const about = encodeAbout({
+    const about = encodeMemberMetadata({
       peer: formatAddress(peer),
       client: formatAddress(client),
       incarnation: "",
@@ -167,7 +167,7 @@ function status({ out, server, state: client }: ClientContext, args: Arguments):
     );
   if (ownership.merged !== undefined) fields.push(["merged", Object.keys(ownership.merged).join()]);
   const hold = server.settings.engineVersionHold;
-  // A value that this release cannot exceed holds nothing.
+  // A maximum that this release cannot exceed has no effect, and is not reported.
   if (hold > 0 && hold < engineVersionMax) fields.push(["engine_version_max", hold]);
   if (server.settings.redirect === "moved") fields.push(["redirect", "moved"]);
   if (server.clusterClients.isPortRecommended) fields.push(["needs_cluster_port", 1]);
@@ -189,7 +189,7 @@ function writeMember(
   lag: { readonly entries: number; readonly bytes: number; readonly ms: number } | undefined,
   health: HealthView | undefined,
 ): void {
-  const known = decodeAbout(about);
+  const known = decodeMemberMetadata(about);
   const peer = peers.find((one) => one.id === id);
   const fields: [string, string | number][] = [
     ["id", id],

@@ -227,7 +227,7 @@ test("values that Redis supports but kvorum does not are rejected with the reaso
     [
       "requirepass",
       "x".repeat(limits.passwordBytesMax + 1),
-      `a password may have ${limits.passwordBytesMax} bytes`,
+      `password exceeds the limit of ${limits.passwordBytesMax} bytes`,
     ],
     ["requirepass", "\xff", "a password must be UTF-8"],
   ];

@@ -157,7 +157,7 @@ function parseChanges(args: Arguments, server: ServerContext): SettingChanges | 
   for (const [i, { name, setting }] of named.entries()) {
     const index = 3 + 2 * i;
     if (args.lengthOf(index) > limits.configBytesMax)
-      return setFailure(name, `a value may have ${limits.configBytesMax} bytes`);
+      return setFailure(name, `value exceeds the limit of ${limits.configBytesMax} bytes`);
     const value = setting.type.parse(args.text(index), "config", server.settings[setting.key]);
     const reason = value instanceof Invalid ? value.reason : rejectionOf({ [setting.key]: value }, server);
     if (reason !== undefined) return setFailure(name, reason);

@@ -226,7 +226,7 @@ function statsFields(server: ServerContext): Field[] {
     ["evicted_clients", stats.evictedClients],
     ["keyspace_hits", hits],
     ["keyspace_misses", misses],
-    ["read_lease_held", Number(replica.readLease?.isHeld ?? false)],
+    ["read_lease_held", Number(replica.readLease?.isValid ?? false)],
     ["read_lease_hits", replica.readLease?.hits ?? 0],
     ["read_lease_misses", replica.readLease?.misses ?? 0],
     ["pubsub_channels", messages.topics.channel.size],

@@ -154,7 +154,7 @@ export class FeedSource {
     this.#advance();
     if (!this.#streams.has(frames)) return;
     const { after, ageMs, isNewShard } = request!;
-    // A shard that has lost its data counts its revisions again.
+    // A shard that has lost its data restarts its revisions, so a reader's position may be in the future.
     const isComplete = after === undefined || (after >= this.#completeAfter && after <= this.#revision);
     const isWanted = ({ revision, atMs, isReplayed }: Batch): boolean =>
       after === undefined ? atMs >= receivedMs - ageMs && (isNewShard || !isReplayed) : revision > after;

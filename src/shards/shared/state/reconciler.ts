@@ -140,7 +140,7 @@ export class Reconciler implements SharedState, ShardTask {
     if (kind === "settings" && own.number !== homeShard) await this.#askToCopy(kind, own.number, endMs);
     const asked = new Set<number>();
     const lacking: number[] = [];
-    // Each shard names those that it knows of, which covers a split that this member has not heard of yet.
+    // Each reply lists further shards, so the copy also reaches one from a split that this member does not know yet.
     const copyTo = async (shard: number): Promise<void> => {
       if (asked.has(shard)) return;
       asked.add(shard);
@@ -153,7 +153,7 @@ export class Reconciler implements SharedState, ShardTask {
       }
     };
     await Promise.all(directory.map.map(({ shard }) => copyTo(shard)));
-    // Shard 0 has the change, even if it has failed since.
+    // Do not report shard 0 as lacking the change: it has stored it, even if it has failed since.
     const names = lacking.filter((shard) => shard !== homeShard).sort((a, b) => a - b);
     if (names.length > 0)
       throw new KvorumError(

@@ -192,5 +192,6 @@ export const ruleScenarios: readonly Scenario[] = [
     alone LRANGE list 0 -1`,
   ),
   scenario("emptiedEntries", 10, "entry <<101:XADD s # f v ; >>XDEL s 2"),
+  scenario("idempotentEntries", 10, "multi XADD s IDMP p i * f v"),
   scenario("lastExistingEntry", 10, "multi XADD s 1 f v ; XADD s 2 f v ; XDEL s 2 ; XREAD STREAMS s +"),
 ];

@@ -30,7 +30,7 @@ const idleFractionMax = 1 / 3;
  * each new leader, in order, until it is applied, even if its clients have timed out. Its number is never
  * reused. A remote leader gets the next batch only after it has acknowledged the previous one.
  */
-export class Numbering {
+export class BatchSequencer {
   /**
    * The label by which this node recognizes its session in the log: `nodeId:incarnation:boot`. The
    * incarnation identifies the data directory. A node that lost its directory restarts its boot count at 1,

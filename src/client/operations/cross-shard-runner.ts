@@ -13,7 +13,7 @@ import {
 import { KvClientError } from "../errors.ts";
 import { Operation, type Owner, TransactionOperation } from "./operation.ts";
 
-interface SpannerParts {
+interface CrossShardRunnerParts {
   readonly shards: ClientShards;
   readonly database: number;
   readonly random: () => number;
@@ -28,10 +28,10 @@ interface SpannerParts {
  * Executes operations that concern several shards. Each part is an operation of its own, with its own retries and
  * sequence number. The whole operation keeps the timeout and the signal, and ends its parts when it ends.
  */
-export class Spanner {
-  readonly #parts: SpannerParts;
+export class CrossShardRunner {
+  readonly #parts: CrossShardRunnerParts;
 
-  constructor(parts: SpannerParts) {
+  constructor(parts: CrossShardRunnerParts) {
     this.#parts = parts;
   }
 

@@ -18,7 +18,7 @@ import { encodeWallTimeEntry } from "./wall-time-entry.ts";
 /** The shortest TTL that etcd grants by default. */
 const shortTtlMs = 2_000;
 
-export interface OwnEntriesParts {
+export interface LeaderEntriesParts {
   readonly engine: Engine;
   readonly time: ClusterTime;
   readonly consensus: Consensus;
@@ -42,8 +42,8 @@ export interface OwnEntriesParts {
  * leader, because elements could otherwise be reserved for clients of the dead leader. The fourth precedes all
  * entries with a time after the pause or outage, because those would expire the leases.
  */
-export class OwnEntries {
-  readonly #parts: OwnEntriesParts;
+export class LeaderEntries {
+  readonly #parts: LeaderEntriesParts;
   /** The highest engine version that this node has proposed. */
   proposedVersion = 1;
   /** Index and term of the last engine version or time entry that this node proposed. */
@@ -53,7 +53,7 @@ export class OwnEntries {
   #loggedTerm = 0;
   #present: readonly NodeId[] = [];
 
-  constructor(parts: OwnEntriesParts) {
+  constructor(parts: LeaderEntriesParts) {
     this.#parts = parts;
   }
 

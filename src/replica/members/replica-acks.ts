@@ -5,7 +5,7 @@ import type { Condition } from "../condition.ts";
 import type { Consensus } from "../consensus/consensus.ts";
 import type { Count } from "../contract.ts";
 
-export interface HoldersParts {
+export interface ReplicaAcksParts {
   readonly id: NodeId;
   readonly boot: number;
   readonly consensus: Consensus;
@@ -34,15 +34,15 @@ const quickPollsMax = 4;
  * applied here. A leader already knows this. Other nodes poll the members while a WAIT is pending. A member
  * never loses a committed entry, so old replies remain valid.
  */
-export class Holders {
-  readonly #parts: HoldersParts;
+export class ReplicaAcks {
+  readonly #parts: ReplicaAcksParts;
   readonly #waiting = new Set<Waiting>();
   /** The index of the last committed entry that each member has reported as durable. */
   readonly #held = new Map<NodeId, LogIndex>();
   #ticksToPoll = 0;
   #quickPollsLeft = 0;
 
-  constructor(parts: HoldersParts) {
+  constructor(parts: ReplicaAcksParts) {
     this.#parts = parts;
   }
 

@@ -25,7 +25,7 @@ const backoffMax = 64;
  *
  * A read that shares the commit counts as a write here, because its client may send either next.
  */
-export class Gathering {
+export class GroupCommit {
   /**
    * Number of writes expected in the next entry: those already queued, plus as many as were just answered.
    */

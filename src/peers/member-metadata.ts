@@ -68,7 +68,7 @@ export interface MemberMetadata extends AdvertisedAddresses {
 }
 
 /** Encodes member metadata as JSON, so that operators can read it in a log dump. */
-export function encodeAbout(about: MemberMetadata): string {
+export function encodeMemberMetadata(about: MemberMetadata): string {
   const { peer, client, clusterClient, etcd, sentinel, http, incarnation, wantsVote, split, etcdId } = about;
   return JSON.stringify({
     peer,
@@ -88,17 +88,17 @@ export function encodeAbout(about: MemberMetadata): string {
  * Decodes member metadata. Returns undefined if it is invalid or empty, as it is for a node that has always
  * run alone.
  */
-export function decodeAbout(text: string): MemberMetadata | undefined {
+export function decodeMemberMetadata(text: string): MemberMetadata | undefined {
   if (text === "") return undefined;
   try {
     const value: unknown = JSON.parse(text);
-    return isAbout(value) ? value : undefined;
+    return isMemberMetadata(value) ? value : undefined;
   } catch {
     return undefined;
   }
 }
 
-export function isAbout(value: unknown): value is MemberMetadata {
+export function isMemberMetadata(value: unknown): value is MemberMetadata {
   if (typeof value !== "object" || value === null) return false;
   const { peer, client, clusterClient, etcd, sentinel, http, incarnation, wantsVote, split, etcdId } =
     value as Record<string, unknown>;

@@ -13,7 +13,7 @@ import type { ShardParts } from "../parts.ts";
 const retryMs = 10;
 
 /** Opens the sessions of other shards here, when a numbered write first needs one. */
-export class Guests {
+export class ForeignSessions {
   readonly #parts: ShardParts;
   /** The sessions that are being opened, with the connections that wait for them. */
   readonly #opening = new Map<number, WaitList>();
@@ -60,7 +60,7 @@ export class Guests {
   /** Resolves with "" if the session is open here, and with NOSESSION if it never will be. */
   async #open(id: number, origin: number): Promise<string> {
     const { own, server } = this.#parts;
-    // Another member may have opened it, and then it does not matter whether its origin still has it.
+    // Catch up first: if another member has opened the session here, its original shard need not be asked.
     await this.#catchUp();
     if (server.replica.store.hasSession(id)) return "";
     const options = {

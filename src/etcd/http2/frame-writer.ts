@@ -1,7 +1,7 @@
 import { limits } from "../../base/limits.ts";
 import type { Stream } from "../../platform/net/net.ts";
 import type { OutputPool } from "../../protocol/output-pool.ts";
-import { FrameWriter, frameTypes } from "./frames.ts";
+import { FrameBuffer, frameTypes } from "./frames.ts";
 import { type Header, KnownFields } from "./known-fields.ts";
 import type { Http2Stream } from "./stream.ts";
 
@@ -19,9 +19,9 @@ interface OutletEvents {
  * flow control and the socket allow. Streams with more data wait here and are served round-robin, one frame
  * at a time.
  */
-export class Outlet {
+export class FrameWriter {
   readonly #socket: Stream;
-  readonly #out: FrameWriter;
+  readonly #out: FrameBuffer;
   readonly #waiting = new Set<Http2Stream>();
   readonly #write: (bytes: Buffer) => boolean;
   readonly known: KnownFields = new KnownFields();
@@ -43,12 +43,12 @@ export class Outlet {
   constructor(socket: Stream, pool: OutputPool, events: OutletEvents) {
     this.#events = events;
     this.#socket = socket;
-    this.#out = new FrameWriter(pool);
+    this.#out = new FrameBuffer(pool);
     this.#write = (bytes) => socket.write(bytes);
   }
 
   /** Starts a frame. The caller must write `size` bytes of payload to the returned writer. */
-  frame(type: number, flagBits: number, stream: number, size: number): FrameWriter {
+  frame(type: number, flagBits: number, stream: number, size: number): FrameBuffer {
     this.#wantsFlush();
     this.#out.frame(type, flagBits, stream, size);
     return this.#out;
@@ -110,7 +110,7 @@ export class Outlet {
    * Accounts for memory that a stream has queued for the client. A negative value releases it. `streamBytes`
    * is the stream's new total.
    */
-  hold(bytes: number, streamBytes: number): void {
+  charge(bytes: number, streamBytes: number): void {
     this.#waitingBytes += bytes;
     const isCongested = this.#waitingBytes > limits.etcdOutputBytesMax;
     this.largestBytes = Math.min(Math.max(this.largestBytes, streamBytes), this.#waitingBytes);

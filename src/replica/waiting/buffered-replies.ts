@@ -19,7 +19,7 @@ interface BufferedReply {
  * Buffers the replies of unblocked commands while they wait for a write quorum above the majority, or for the
  * replies to the client's earlier commands.
  */
-export class KeptReplies {
+export class BufferedReplies {
   readonly #progress: ApplyProgress;
   readonly #quorums: Quorums;
   #kept: BufferedReply[] = [];
@@ -42,7 +42,7 @@ export class KeptReplies {
       areEarlierRepliesSent(batch) &&
       (batch.writeQuorum === 0 ||
         !this.#quorums.isBeyond(batch.writeQuorum) ||
-        this.#isHeld(batch, this.#applyingIndex))
+        this.#isStored(batch, this.#applyingIndex))
     );
   }
 
@@ -50,8 +50,8 @@ export class KeptReplies {
     return this.#progress.applied.index + 1;
   }
 
-  #isHeld({ writeQuorum }: Batch, index: LogIndex): boolean {
-    return writeQuorum === 0 || this.#quorums.isHeld(writeQuorum, index);
+  #isStored({ writeQuorum }: Batch, index: LogIndex): boolean {
+    return writeQuorum === 0 || this.#quorums.isStoredBy(writeQuorum, index);
   }
 
   keep(origin: Origin, batch: Batch, reply: Buffer | string, sinceMs: number): void {
@@ -67,7 +67,7 @@ export class KeptReplies {
       const { origin, batch, index, reply, sinceMs } = each;
       const isLate = sinceMs < cutoffMs;
       if (origin.isGone) continue;
-      if (!isLate && !(areEarlierRepliesSent(batch) && this.#isHeld(batch, index))) {
+      if (!isLate && !(areEarlierRepliesSent(batch) && this.#isStored(batch, index))) {
         this.#kept.push(each);
         continue;
       }

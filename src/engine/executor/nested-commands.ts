@@ -7,7 +7,7 @@ import { forEachQueued } from "./transaction.ts";
  * Visits the commands that a logged command executes: those queued in a transaction, the one that SESSION ID
  * numbers, or else the command itself.
  */
-export function forEachWithin(
+export function forEachNested(
   command: Command,
   args: Arguments,
   visit: (command: Command, args: Arguments) => void,
@@ -17,6 +17,6 @@ export function forEachWithin(
       visit(queued, queuedArgs);
       return true;
     });
-  } else if (command.numbered !== undefined) forEachWithin(command.numbered, numberedArguments(args), visit);
+  } else if (command.numbered !== undefined) forEachNested(command.numbered, numberedArguments(args), visit);
   else visit(command, args);
 }
