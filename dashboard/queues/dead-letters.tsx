@@ -65,6 +65,11 @@ export function DeadLetters({ db, queue, changed }: DeadLettersProps) {
               ? `It runs again from its first attempt, only for the group ${shortLabel(letter.fields.group ?? "")}.`
               : "The dead letter and its payload will be permanently deleted."}
           </p>
+          {action === "Retry" && letter.fields.error?.includes("the others were executed") && (
+            <p class="notice">
+              The transaction of its last attempt was partly executed. A retry repeats those writes.
+            </p>
+          )}
         </Dialog>
       )}
     </section>

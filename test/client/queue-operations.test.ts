@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { JobStream } from "../../src/client/api/job-stream.ts";
 import { describeFailure } from "../../src/client/jobs/failure.ts";
 import type { Job } from "../../src/client/jobs/job.ts";
-import { VirtualJobs } from "./virtual-jobs.ts";
+import { failWith, VirtualJobs } from "./virtual-jobs.ts";
 
 const never = (): Promise<never> => new Promise(() => {});
 const fail = (): Promise<never> => Promise.reject(new Error("no"));
@@ -75,6 +75,8 @@ test("a failure is described with its stack and causes, whatever was thrown", ()
   assert.match(stack!, /x\n +at .*queue-operations/);
   assert.match(cause!, /^AggregateError \(ECONNREFUSED\)\n +at .*\nCaused by: Error: to ::1\n/s);
   assert.doesNotMatch(cause!, /secret/);
+  const response = { message: "denied", headers: { authorization: "secret" } };
+  assert.equal(describeFailure(new Error("", { cause: response })).at(-1), "{ message: 'denied' }");
   const hostile = Object.defineProperty(new Error(), "message", { get: () => assert.fail() });
   for (const value of [undefined, Object.create(null), hostile]) assert.ok(describeFailure(value)[0]);
 });
@@ -114,7 +116,7 @@ for (const key of ["jobs", "{tag}jobs"])
     run.startWorker(handle, {}, key, "a{%}");
     await run.pass(100);
     const results: boolean[] = [];
-    for (const id of [later, waiting, later, finished, failed, running, "1-1", "+"])
+    for (const id of [later, waiting, later, finished, failed, running, "1-1", "nope"])
       results.push(await jobs.cancel(id));
     assert.equal(String(results), "true,true,false,false,false,false,false,false");
     assert.deepEqual(await jobs.counts("a{%}"), { waiting: 0, delayed: 1, running: 1, dead: 0 });
@@ -161,7 +163,9 @@ test("retry works while another group still needs the job, and keeps a letter th
   await run.pass(100);
   const [valid, invalid] = await run.jobs.deadLetters.range().toArray();
   await assert.rejects(run.jobs.retry(invalid!.id), /no valid payload/);
+  await run.call("CONFIG SET maxmemory 1");
   await run.jobs.retry(valid!.id);
+  await run.call("CONFIG SET maxmemory 0");
   await run.pass(1_100);
   assert.deepEqual(
     [run.attempts.length, await countsOf(run), await countsOf(run, "slow")],
@@ -198,6 +202,29 @@ test("a run of delayed jobs is scheduled in batches, and the due jobs after it k
   assert.deepEqual([run.attempts, await countsOf(run)], [["a#1 at 0", "b#1 at 0", "c#1 at 0"], "0 2000 0 0"]);
   const reads = /cmdstat_xreadgroup:calls=(\d+)/.exec(String(await run.call("INFO commandstats")))![1];
   assert.ok(Number(reads) < 100, `${reads} reads`);
+});
+
+test("a worker continues without reading ahead if that exceeds the memory of a script", async () => {
+  await using run = await VirtualJobs.start("a");
+  run.faults.claimJobs = [failWith("TOO_LARGE", "injected")];
+  const worker = run.startWorker();
+  await run.pass(50);
+  assert.deepEqual([worker.state, run.attempts], ["running", ["a#1 at 0"]]);
+});
+
+test("retry is refused while a newer group would receive the job", async () => {
+  await using run = await VirtualJobs.start();
+  await run.jobs.add("older", { delay: 60_000 });
+  await run.jobs.add("fails");
+  run.startWorker(fail, { backoff: [] });
+  await run.pass(50);
+  await run.call("XGROUP CREATE jobs newer 0");
+  const [letter] = await run.jobs.deadLetters.range().toArray();
+  await assert.rejects(run.jobs.retry(letter!.id), /group "newer" would receive the job too/);
+  run.startWorker(undefined, {}, "jobs", "newer");
+  await run.pass(50);
+  assert.ok(await run.jobs.retry(letter!.id));
+  assert.deepEqual([await countsOf(run), await countsOf(run, "newer")], ["1 1 0 0", "0 1 0 0"]);
 });
 
 test("a worker warns once if its jobs can be evicted", async () => {

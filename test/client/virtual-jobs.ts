@@ -5,6 +5,7 @@ import { JobStream } from "../../src/client/api/job-stream.ts";
 import * as scripts from "../../src/client/coordination/group-scripts.ts";
 import { type Coordinator, withPrefix } from "../../src/client/coordination/keys.ts";
 import { KvClientError } from "../../src/client/errors.ts";
+import { claimJobs } from "../../src/client/jobs/claim-script.ts";
 import { type JobHandler, Worker, type WorkerOptions } from "../../src/client/jobs/worker.ts";
 import { settingsOf } from "../../src/client/options/options.ts";
 import { sleep } from "../../src/platform/clock.ts";
@@ -147,7 +148,7 @@ export class VirtualJobs implements AsyncDisposable {
 }
 
 function nameOf([command, script]: readonly unknown[]): string {
-  const found = Object.entries(scripts).find(
+  const found = Object.entries({ ...scripts, claimJobs }).find(
     ([, one]) => typeof one !== "string" && [one.source, one.sha1].includes(script as string),
   );
   return found?.[0] ?? String(command);

@@ -65,6 +65,7 @@ export const areas: Readonly<Record<string, Area>> = {
       "client/coordination/claims.ts": [],
       "client/coordination/group-member.ts": [],
       "client/coordination/group-scripts.ts": [],
+      "client/jobs/claim-script.ts": [],
       "client/jobs/job.ts": [],
       "client/jobs/maintenance.ts": [],
       "client/jobs/queue-scripts.ts": [],

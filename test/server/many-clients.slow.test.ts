@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { limits } from "../../src/base/limits.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { Neighbour } from "../support/server/neighbour.ts";
 import { RawClient } from "../support/server/raw-client.ts";
@@ -62,7 +63,9 @@ for (const { name, clients, sends } of mischiefs) {
       client.send(sends);
       crowd.push(client);
       const info = await watcher.call("INFO", "everything");
-      assert.ok(fieldOf(info, "mem_clients_normal") <= limitBytes, `${i} clients`);
+      // What a connection needs while it is idle does not count toward the limit.
+      const idleBytes = fieldOf(info, "connected_clients") * (limits.clientBytes + 1_024);
+      assert.ok(fieldOf(info, "mem_clients_normal") - idleBytes <= limitBytes, `${i} clients`);
       most = Math.max(most, node.residentBytes);
     }
     let evicted = 0;

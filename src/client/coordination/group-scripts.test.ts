@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { newestClient, type Word } from "../../../test/support/engine/harness.ts";
 import type { Script } from "../api/script.ts";
+import { claimJobs, readAheadMax } from "../jobs/claim-script.ts";
 import {
   acknowledgeJob,
-  claimJobs,
   claimReturned,
   failJob,
   release,
@@ -57,7 +57,10 @@ class Group {
 
   /** Executes `claimJobs` with three attempts per job. Omits the last two flags, which the tests of workers cover. */
   claim({ wanted = 10, seeksOverdue = 1, acceptsLast = 1, running = [] as string[] } = {}): string {
-    return this.run(claimJobs, wanted, 3, seeksOverdue, acceptsLast, ...running).replace(/, \d, \d]$/, "]");
+    return this.run(claimJobs, wanted, 3, seeksOverdue, acceptsLast, readAheadMax, ...running).replace(
+      /, \d, \d]$/,
+      "]",
+    );
   }
 
   /** The ID, owner, idle time and delivery count of each pending entry. */
@@ -203,6 +206,27 @@ test("one call examines 1,000 entries, and each 4 KiB of a delayed payload count
   group.add(1, ...delay, "payload", Buffer.alloc(994 * 4_096)).add(10, ...delay);
   assert.deepEqual([group.claim({ wanted: 1 }), group.pending.length], ["[[], 0, 0]", 4]);
   assert.deepEqual([group.claim({ wanted: 1 }), group.pending.length], ["[[], 400, 0]", 11]);
+});
+
+test("a long run of delayed jobs is bundled, and scheduled when the worker is idle or a job of it is due", () => {
+  const group = new Group();
+  const delay = (ms: number) => ["delay", group.store.now + ms];
+  group
+    .add(200, ...delay(900))
+    .add(1, ...delay(400))
+    .add(200, ...delay(900))
+    .add(3);
+  const bundles = () => group.store.reply("ZCOUNT", "schedule", 8e15, "+inf");
+  assert.deepEqual([group.claim({ wanted: 1 }), bundles()], ["[[[0-402, 1, p]], 0, 0]", 12]);
+  group.store.run("XDELEX", "jobs", "DELREF", "IDS", 1, "0-300");
+  group.store.now += 400;
+  assert.deepEqual(
+    [group.claim({ wanted: 3 }), bundles()],
+    ["[[[0-403, 1, p], [0-404, 1, p], [0-201, 1, p]], 0, 0]", 11],
+  );
+  assert.deepEqual([group.claim(), bundles()], ["[[], 500, 0]", 0]);
+  assert.equal(group.store.reply("ZCARD", "schedule"), 399);
+  assert.equal(group.pending.filter((row) => / kvorum:delayed \d+ 0$/.test(row)).length, 399);
 });
 
 test("failJob schedules a retry or adds a dead letter, unless the attempt was taken over", () => {

@@ -74,7 +74,7 @@ if #found > 0 then removeIfEmpty(returned) end
 return entries`);
 
 /** The beginning of the scripts for jobs, whose further keys are the schedule and the dead-letter stream. */
-const worker = `${member}${entryFunctions}
+export const workerFunctions: string = `${member}${entryFunctions}
 local schedule, deadLetters, refused = KEYS[2], KEYS[3], 'kvorum:refused'
 local function postpone(id, attempts, due)
   if assign(delayed, id, attempts) then redis.call('ZADD', schedule, due, id) end
@@ -89,103 +89,6 @@ local function deadLetter(id, attempts, ...)
   addDeadLetter(id, field(entry, 'payload') or cjson.encode(entry[2]), attempts, ...)
   redis.call('XACKDEL', stream, group, 'ACKED', 'IDS', 1, id)
 end`;
-
-/** A job that has been assigned to a worker. `payload` is null if the entry lacks that field. */
-export type Delivery = readonly [id: string, attempt: number, payload: string | null];
-
-/**
- * Claims jobs in this order: overdue, returned, due and new ones. It moves new jobs with a delay to the
- * schedule, and examines a bounded number of entries, fewer if they are large. The result is the jobs, the
- * milliseconds until it should be executed again, whether more jobs may be overdue, whether any are refused, and whether
- * `deleteFinished` may find some.
- *
- * The arguments are the number of jobs wanted, the number of attempts allowed, whether to look for overdue jobs,
- * whether the worker accepts the last attempt of one, and the IDs of the worker's running jobs.
- */
-export const claimJobs: Script<
-  [jobs: Delivery[], waitMs: number, hasOverdue: 0 | 1, hasRefused: 0 | 1, mayHaveFinished: 0 | 1]
-> = new Script(`${worker}
-local wanted, attemptsMax = tonumber(ARGV[4]), tonumber(ARGV[5])
-local seeksOverdue, acceptsLast, running = ARGV[6] == '1', ARGV[7] == '1', argumentSet(8)
-local jobs, budget, hasOverdue = {}, 1000, false
-local function room() return math.max(math.min(wanted - #jobs, budget), 0) end
-local function deliver(entry, attempt)
-  budget = budget - 1
-  jobs[#jobs + 1] = { entry[1], attempt, field(entry, 'payload') or false }
-end
-local function claim(id, attempts)
-  local entry = assign(me, id, attempts + 1)
-  local due = entry and dueTimeOf(entry)
-  if not entry then budget = budget - 1
-  elseif due and due > now then
-    budget = budget - costOf(entry)
-    postpone(id, 0, due)
-  else deliver(entry, attempts + 1) end
-end
-local function handOver(owner, ids)
-  if #ids == 0 then return end
-  for _, option in ipairs({ 'RETRYCOUNT', 0, 'JUSTID' }) do ids[#ids + 1] = option end
-  redis.call('XCLAIM', stream, group, owner, 0, unpack(ids))
-end
--- Returns whether all entries were delayed.
-local function takeNew(entries)
-  local later, dueTimes, surplus = {}, {}, {}
-  for _, entry in ipairs(entries) do
-    local id, due = entry[1], dueTimeOf(entry)
-    if due and due > now then
-      budget = budget - costOf(entry)
-      later[#later + 1], dueTimes[#dueTimes + 1], dueTimes[#dueTimes + 2] = id, due, id
-    elseif #jobs < wanted then deliver(entry, 1)
-    else surplus[#surplus + 1] = id end
-  end
-  local areAllDelayed = #later == #entries
-  if #later > 0 then redis.call('ZADD', schedule, unpack(dueTimes)) end
-  handOver(delayed, later)
-  handOver(returned, surplus)
-  return areAllDelayed
-end
-local function takeOverFrom(owner)
-  for _, pending in ipairs(redis.call('XPENDING', stream, group, 'IDLE', takeOver, '-', '+', math.max(budget, 0), owner)) do
-    local id, attempts = pending[1], pending[4]
-    local isLast = attempts + 1 == attemptsMax
-    if room() == 0 or running[id] or (isLast and not acceptsLast) then hasOverdue = true
-    elseif attempts >= attemptsMax then
-      budget = budget - 1
-      deadLetter(id, attempts, 'the worker died or stopped responding during the last attempt')
-    else
-      acceptsLast = acceptsLast and not isLast
-      claim(id, attempts)
-    end
-  end
-end
-
--- Fails with NOGROUP before XINFO can fail with another error.
-pendingOf(me, 1)
-for _, consumer in ipairs(seeksOverdue and redis.call('XINFO', 'CONSUMERS', stream, group) or {}) do
-  local name, count, idle = consumer[2], consumer[4], consumer[6]
-  if count == 0 and idle > takeOver then removeIfEmpty(name)
-  elseif count > 0 and name ~= delayed and name ~= returned and name ~= refused then takeOverFrom(name) end
-end
-hasOverdue = hasOverdue or room() == 0
-for _, pending in ipairs(pendingOf(returned, room())) do claim(pending[1], pending[4]) end
-for _, id in ipairs(redis.call('ZRANGEBYSCORE', schedule, '-inf', now, 'LIMIT', 0, room())) do
-  local attempts = deliveriesOf(delayed, id)
-  if attempts then claim(id, attempts) else budget = budget - 1 end
-  redis.call('ZREM', schedule, id)
-end
--- A run of delayed jobs is read in growing batches, so that it hardly delays the jobs after it.
-local batch = 1
-while room() > 0 do
-  local count = math.max(room(), math.min(batch, budget))
-  local read = redis.call('XREADGROUP', 'GROUP', group, me, 'COUNT', count, 'STREAMS', stream, '>')
-  if not read or #read[1][2] == 0 then break end
-  batch = takeNew(read[1][2]) and math.min(2 * batch, 32) or 1
-end
-local mayHaveFinished = (seeksOverdue or room() > 0)
-  and (tonumber(redis.pcall('XLEN', stream)) or 0) > redis.call('XPENDING', stream, group)[1]
-local due = room() == 0 and now or redis.call('ZRANGE', schedule, 0, 0, 'WITHSCORES')[2] or math.huge
-local waitMs = math.min(math.max(due - now, 0), takeOver / 2)
-return { jobs, waitMs, hasOverdue and 1 or 0, #pendingOf(refused, 1), mayHaveFinished and 1 or 0 }`);
 
 /**
  * Examines a page of the entries after the ID ARGV[4] that all groups have received, and deletes those that none has
@@ -206,18 +109,18 @@ return { cursor, deleted }`);
  * Records a failed attempt, unless another worker has taken the job over. The arguments are the job's ID, the
  * attempt, the milliseconds until the next attempt or -1 for none, and the result of `describeFailure`.
  */
-export const failJob: Script<unknown> = new Script(`${worker}
+export const failJob: Script<unknown> = new Script(`${workerFunctions}
 local id, attempt, backoff = ARGV[4], tonumber(ARGV[5]), tonumber(ARGV[6])
 if deliveriesOf(me, id) ~= attempt then return end
 if backoff < 0 then deadLetter(id, attempt, unpack(ARGV, 7)) else postpone(id, attempt, now + backoff) end`);
 
 /** Makes the job ARGV[4] wait until the store accepts writes, and does not count its attempt, ARGV[5]. */
-export const suspendJob: Script<unknown> = new Script(`${worker}
+export const suspendJob: Script<unknown> = new Script(`${workerFunctions}
 local id, attempt = ARGV[4], tonumber(ARGV[5])
 if deliveriesOf(me, id) == attempt then assign(refused, id, attempt - 1) end`);
 
 /** Returns to the group up to ARGV[4] jobs that `suspendJob` has suspended at least ARGV[5] milliseconds ago, and counts them. */
-export const resumeJobs: Script<number> = new Script(`${worker}
+export const resumeJobs: Script<number> = new Script(`${workerFunctions}
 local due = redis.call('XPENDING', stream, group, 'IDLE', ARGV[5], '-', '+', ARGV[4], refused)
 for _, pending in ipairs(due) do assign(returned, pending[1], pending[4]) end
 removeIfEmpty(refused)
@@ -227,7 +130,7 @@ return #due`);
  * Adds a dead letter for a job whose finishing transaction was executed with an error, unless the job is still
  * pending. The arguments are the job's ID, its payload, the attempt and the result of `describeFailure`.
  */
-export const reportFailedWrite: Script<unknown> = new Script(`#!lua flags=allow-oom${worker}
+export const reportFailedWrite: Script<unknown> = new Script(`#!lua flags=allow-oom${workerFunctions}
 local id = ARGV[4]
 if #redis.call('XPENDING', stream, group, id, id, 1) == 0 then addDeadLetter(id, ARGV[5], ARGV[6], unpack(ARGV, 7)) end`);
 

@@ -9,7 +9,7 @@ const causeLengthMax = 1_024;
 
 /**
  * Describes a thrown value for a dead letter: the value of the field `error`, followed by the names and values of
- * `stack` and `cause` if it has them. Other properties are omitted, since those of HTTP errors often contain credentials.
+ * `stack` and `cause` if it has them. Their other properties are omitted, since those of HTTP errors often contain credentials.
  */
 export function describeFailure(error: unknown): string[] {
   const [frames, causes] = [framesOf(error), causesOf(error)];
@@ -34,7 +34,12 @@ function summaryOf(error: unknown): string {
 
 /** The message of an `AggregateError` of a connection attempt is empty, and others often omit their code. */
 function codedSummaryOf(error: unknown): string {
-  const [text, code] = [summaryOf(error).slice(0, causeLengthMax / 2), propertyOf(error, "code")];
+  const isPlain = typeof error === "object" && !isNativeError(error);
+  const known = ["name", "message", "code", "status"].map((name) => [name, propertyOf(error, name)] as const);
+  const shown = isPlain
+    ? Object.fromEntries(known.filter(([, value]) => /^(string|number)$/.test(typeof value)))
+    : error;
+  const [text, code] = [summaryOf(shown).slice(0, causeLengthMax / 2), propertyOf(error, "code")];
   return typeof code === "string" && !text.includes(code) ? `${text} (${code})` : text;
 }
 

@@ -1,6 +1,7 @@
 import { emitWarning } from "../api/events.ts";
 import { type GroupMember, pollMs } from "../coordination/group-member.ts";
 import { deleteFinished } from "../coordination/group-scripts.ts";
+import { isRetryable } from "../coordination/interruptions.ts";
 import type { Coordinator } from "../coordination/keys.ts";
 
 /** The time between attempts while the server rejects them, as for a user without permission for XDELEX. */
@@ -30,7 +31,10 @@ export class Maintenance {
     this.#hasCheckedPolicy = true;
     const info = await this.#client
       .run({ kind: "plain", words: ["INFO", "memory"], convert: String }, undefined)
-      .catch(() => "");
+      .catch((error: unknown) => {
+        this.#hasCheckedPolicy = !isRetryable(error);
+        return "";
+      });
     const policy = /^maxmemory_policy:(allkeys-\w+)/m.exec(info)?.[1];
     if (policy !== undefined)
       emitWarning(

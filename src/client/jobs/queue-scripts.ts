@@ -17,7 +17,7 @@ end
 local function costOf(entry) return 1 + math.floor(#(field(entry, 'payload') or '') / 4096) end`;
 
 /**
- * Adds `groupsOf`, `isAfter` and `scan` to `entryFunctions`. `scan` visits the entries after the ID `after` until it has
+ * Adds `groupsOf`, `entryOf`, `isAfter` and `scan` to `entryFunctions`. `scan` visits the entries after the ID `after` until it has
  * spent `budget`, and returns the ID after which to continue, or '' at the end. Its pages grow, because entries may be large.
  */
 export const queueFunctions: string = `${entryFunctions}
@@ -27,6 +27,7 @@ local function groupsOf(stream)
   for _, group in ipairs(groups) do group.name, group.lastId = group[2], group[8] end
   return groups
 end
+local function entryOf(stream, id) return string.match(id, '^%d+%-%d+$') and redis.call('XRANGE', stream, id, id)[1] end
 local function isAfter(id, other)
   if timeOf(id) ~= timeOf(other) then return timeOf(id) > timeOf(other) end
   return tonumber(string.match(id, '%d+$')) > tonumber(string.match(other, '%d+$'))
@@ -63,7 +64,7 @@ local function countPending(owner, count)
     delayed = count - due
     if due > 0 then addWaiting(due, tonumber(redis.call('ZRANGE', schedule, 0, 0, 'WITHSCORES')[2])) end
   elseif string.sub(owner, 1, 7) == 'kvorum:' then
-    addWaiting(count, timeOf(redis.call('XPENDING', stream, group, '-', '+', 1, owner)[1][1]))
+    addWaiting(count, now - redis.call('XPENDING', stream, group, '-', '+', 1, owner)[1][3])
   else running = running + count end
 end
 for _, each in ipairs(ARGV[2] and {} or groupsOf(stream)) do
@@ -129,8 +130,8 @@ export async function countJobs(
  */
 export const cancelSource: string = `${queueFunctions}
 local stream, id = KEYS[1], ARGV[1]
-local entry = redis.call('XRANGE', stream, id, id, 'COUNT', 1)[1]
-if not entry or entry[1] ~= id then return 0 end
+local entry = entryOf(stream, id)
+if not entry then return 0 end
 local groups = groupsOf(stream)
 -- A worker may hold a job that is not due, but only to move it to the schedule.
 for _, group in ipairs((dueTimeOf(entry) or 0) <= now and groups or {}) do
@@ -151,12 +152,12 @@ export const invalidPayload = "the entry has no payload field with valid JSON; a
 /**
  * Returns the job of the dead letter ARGV[1] to its group, and returns 1 if there is such a letter. The keys are the
  * stream and the dead-letter stream. The job gets its original ID, which the other groups have already passed, so no
- * worker needs to know about retries.
+ * worker needs to know about retries. It only moves data, so it works in a full store.
  */
-export const retrySource: string = `${queueFunctions}
+export const retrySource: string = `#!lua flags=allow-oom${queueFunctions}
 local stream, deadLetters = KEYS[1], KEYS[2]
-local letter = redis.call('XRANGE', deadLetters, ARGV[1], ARGV[1], 'COUNT', 1)[1]
-if not letter or letter[1] ~= ARGV[1] then return 0 end
+local letter = entryOf(deadLetters, ARGV[1])
+if not letter then return 0 end
 local id, name, groups = field(letter, 'job'), field(letter, 'group'), groupsOf(stream)
 if not id or field(letter, 'error') == '${invalidPayload}' then
   return redis.error_reply('ERR the dead letter has no valid payload: delete it, and add the job again')
@@ -164,14 +165,18 @@ end
 local own
 for _, group in ipairs(groups) do if group.name == name then own = group end end
 if not own then return redis.error_reply('NOGROUP the group of the dead letter no longer exists: start one of its workers') end
-local isRestored = redis.call('XINSERT', stream, id, 'payload', field(letter, 'payload')) == 1
-for _, group in ipairs(isRestored and groups or {}) do
-  -- A group that was created after the job had left the stream has not passed its ID.
+-- A group that was created after the job had left the stream may not have passed its ID, and must skip it.
+local newer = {}
+for _, group in ipairs(entryOf(stream, id) and {} or groups) do
   if group ~= own and isAfter(id, group.lastId) then
-    local nextId = redis.call('XRANGE', stream, '(' .. group.lastId, id, 'COUNT', 1)[1][1]
-    if nextId == id then redis.call('XGROUP', 'SETID', stream, group.name, id) end
+    if redis.call('XRANGE', stream, '(' .. group.lastId, id, 'COUNT', 1)[1] then
+      return redis.error_reply('ERR the group "' .. group.name .. '" would receive the job too: start its workers, or destroy it')
+    end
+    newer[#newer + 1] = group.name
   end
 end
+redis.call('XINSERT', stream, id, 'payload', field(letter, 'payload'))
+for _, other in ipairs(newer) do redis.call('XGROUP', 'SETID', stream, other, id) end
 if not isAfter(id, own.lastId) and #redis.call('XPENDING', stream, name, id, id, 1) == 0 then
   redis.call('XCLAIM', stream, name, 'kvorum:returned', 0, id, 'RETRYCOUNT', 0, 'FORCE', 'JUSTID')
 end

@@ -8,17 +8,12 @@ import { parseJson } from "../api/json-text.ts";
 import type { StreamEntry } from "../api/stream.ts";
 import type { Claim } from "../coordination/claims.ts";
 import { GroupMember, type MemberOptions, pollMs } from "../coordination/group-member.ts";
-import {
-  claimJobs,
-  type Delivery,
-  failJob,
-  renew,
-  reportFailedWrite,
-} from "../coordination/group-scripts.ts";
+import { failJob, renew, reportFailedWrite } from "../coordination/group-scripts.ts";
 import { isFailedCommand, isRetryable } from "../coordination/interruptions.ts";
 import { type Coordinator, either } from "../coordination/keys.ts";
 import { KvClientError } from "../errors.ts";
 import { wrongOption } from "../options/option-names.ts";
+import { claimJobs, type Delivery, readAheadMax } from "./claim-script.ts";
 import { describeFailure } from "./failure.ts";
 import { type Job, JobFinisher, type JobWrites } from "./job.ts";
 import { Maintenance } from "./maintenance.ts";
@@ -201,11 +196,15 @@ export class Worker<T> {
     const seeksOverdue = this.#client.monotonicMs() >= scanMs;
     // Jobs die together with the one that kills their worker, so each of them gets its last attempt separately.
     const acceptsLast = ![...this.#running].some(([, attempt]) => attempt >= attemptsMax);
-    const args = [wanted, attemptsMax, Number(seeksOverdue), Number(acceptsLast), ...member.claims.running];
+    const args = [wanted, attemptsMax, Number(seeksOverdue), Number(acceptsLast)];
+    const claim = (readAhead: number) =>
+      member.evaluate(claimJobs, this.#keys, [...args, readAhead, ...member.claims.running]);
     this.#nextPollMs = this.#client.monotonicMs() + pollMs;
+    // This is set first, so that a jump of the clock during the request can reset it.
     if (seeksOverdue) this.#nextScanMs = this.#client.monotonicMs() + member.takeOverMs / 2;
-    const [jobs, waitMs, hasOverdue, hasRefused, mayHaveFinished] = await member
-      .evaluate(claimJobs, this.#keys, args)
+    const [jobs, waitMs, hasOverdue, hasRefused, mayHaveFinished] = await claim(readAheadMax)
+      // A batch of large jobs may exceed the memory of a script, which is then rolled back.
+      .catch((error: KvClientError) => (error.code === "TOO_LARGE" ? claim(1) : Promise.reject(error)))
       .catch((error: unknown) => {
         if (seeksOverdue) this.#nextScanMs = 0;
         throw error;

@@ -1,4 +1,5 @@
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
+import { needsIdempotency } from "../../rdb/idempotency.ts";
 import type { GroupValue, PendingValue, StreamState } from "../../rdb/value.ts";
 import type { SendCommand } from "../cluster-keys.ts";
 import { sendAll, valid } from "../pages.ts";
@@ -20,6 +21,8 @@ export async function patchStream(
 ): Promise<number | undefined> {
   const { state, ids, items } = wanted;
   if (state === undefined || state.lacksIdempotentIds) return undefined;
+  if (state.idempotency && needsIdempotency(state.idempotency, state.idempotency.ids.length))
+    return undefined;
   const deletions: Words[] = [];
   let shared = 0;
   for (const [i, id] of old.ids.entries()) {

@@ -1,5 +1,5 @@
 import { StreamId, streamIdBytes } from "../../../base/stream-id.ts";
-import { viewOf } from "../../../base/words.ts";
+import { copyBytes, viewOf } from "../../../base/words.ts";
 import type { IdempotencyState, IdempotentId } from "../../../rdb/idempotency.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { idempotencyPart } from "./rows.ts";
@@ -37,7 +37,7 @@ export function readIdempotency(stream: Stream): IdempotencyState | undefined {
 
 /** Stores the settings and counters. They must be stored before the first ID. */
 export function writeIdempotency(stream: Stream, state: IdempotencyState): void {
-  const value = Buffer.alloc(32);
+  const value = Buffer.allocUnsafe(32);
   for (const [i, field] of [state.seconds, state.idsMax, state.added, state.duplicates].entries())
     value.writeDoubleLE(field, 8 * i);
   put(stream, [stateTag], value);
@@ -168,8 +168,15 @@ function splitId(key: Buffer, owner: Buffer): { id: Buffer; rest: Buffer } {
 type KeyParts = readonly Buffer[];
 
 function seek(stream: Stream, parts: KeyParts): boolean {
-  const key = Buffer.concat(parts);
-  return stream.seek(idempotencyPart, sought.set(key, 0, key.length));
+  let length = 0;
+  for (const part of parts) length += part.length;
+  const key = length <= keyBuffer.length ? keyBuffer : Buffer.allocUnsafe(length);
+  let at = 0;
+  for (const part of parts) {
+    copyBytes(part, 0, part.length, key, at);
+    at += part.length;
+  }
+  return stream.seek(idempotencyPart, sought.set(key, 0, length, key === keyBuffer ? keyView : viewOf(key)));
 }
 
 /** Counts the rows before a key. */
@@ -205,10 +212,14 @@ function sized(name: Buffer): Buffer {
 
 function bytesOf(id: StreamId): Buffer {
   const bytes = Buffer.allocUnsafe(streamIdBytes);
-  id.write(viewOf(bytes), 0);
+  id.write(keyView, 0);
+  copyBytes(keyBuffer, 0, streamIdBytes, bytes, 0);
   return bytes;
 }
 
+/** Holds the key of the last search, unless that is long. */
+const keyBuffer: Buffer = Buffer.alloc(1_024);
+const keyView: DataView = viewOf(keyBuffer);
 const noBytes: Buffer = Buffer.alloc(0);
 const sought: Span = new Span();
 const written: Span = new Span();
