@@ -43,7 +43,7 @@ test("its limits apply: wrong arguments, long keys, full memory, and work in a t
   await using live = await LiveServer.start();
   using client = await RawClient.connect(live.port);
   assert.equal(await client.call("SHOUT"), "-ERR wrong number of arguments for 'shout' command");
-  assert.match(String(await client.call("SHOUT", "k".repeat(70_000))), /^-TOO_LARGE a key may have/);
+  assert.match(String(await client.call("SHOUT", "k".repeat(70_000))), /^-TOO_LARGE key exceeds the limit/);
   await client.call("CONFIG", "SET", "busy-reply-threshold", "20");
   await client.call("SET", "k", "v".repeat(4_000_000));
   for (const words of [["MULTI"], ...Array.from({ length: 6 }, () => ["SHOUT", "k"])])

@@ -90,7 +90,7 @@ test("a path that cannot be used is reported, and whatever is there is left alon
     [used, /another process is listening/],
     [file, /is not a socket/],
     [join(folder, "missing", "a.sock"), /directory does not exist/],
-    [join(folder, "x".repeat(108)), /a path may have/],
+    [join(folder, "x".repeat(108)), /path exceeds the limit/],
   ] as const)
     await assert.rejects(LiveServer.start({ unixSocket }), reason);
   assert.equal(readFileSync(file, "utf8"), "data");

@@ -194,7 +194,7 @@ const watches: Case = {
   },
   async fill(clients) {
     let amount = 0;
-    for (const refusal of [/a client may have/, /a client may have/, /too many watches/]) {
+    for (const refusal of [/client has reached/, /client has reached/, /too many watches/]) {
       const client = await clients.redis(["HELLO", 3]);
       amount += (await untilRefused(client, refusal, (i) => ["WATCHKEYS", "PREFIX", `all:${amount + i}`]))
         .length;

@@ -144,7 +144,7 @@ const watches: Case = {
   stay: stayWatching,
   async fill(clients) {
     let amount = 0;
-    for (const refusal of [/a stream may have/, /a stream may have/, /too many watches/]) {
+    for (const refusal of [/stream exceeds the/, /stream exceeds the/, /too many watches/]) {
       const names = times(2_001, (i) => `all:${amount + i}`);
       const reasons = await watch(watchStream(await connect(clients)), names);
       assert.match(String(reasons[0]), refusal);
