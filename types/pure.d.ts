@@ -1,6 +1,6 @@
 /**
- * All that the pure rooms may know of Node.js: Buffer as a kind of bytes. Add a method when a room needs
- * it; the main build, with the real types, proves that it exists.
+ * The part of Buffer that the pure modules may use. Add a method when a module needs it: the main build, which has the
+ * types of Node.js, verifies that it exists.
  */
 interface Buffer extends Uint8Array<ArrayBufferLike> {
   subarray(start?: number, end?: number): Buffer;
@@ -17,7 +17,11 @@ interface Buffer extends Uint8Array<ArrayBufferLike> {
   toString(encoding?: BufferEncoding, start?: number, end?: number): string;
   write(text: string, offset?: number, encoding?: BufferEncoding): number;
   readDoubleLE(offset: number): number;
+  readUInt32BE(offset?: number): number;
   writeDoubleLE(value: number, offset: number): number;
+  writeUInt32BE(value: number, offset?: number): number;
+  writeUInt32LE(value: number, offset?: number): number;
+  writeBigUInt64LE(value: bigint, offset?: number): number;
 }
 
 interface BufferConstructor {
@@ -27,6 +31,7 @@ interface BufferConstructor {
   allocUnsafeSlow(sizeBytes: number): Buffer;
   from(text: string, encoding?: BufferEncoding): Buffer;
   from(bytes: Uint8Array | readonly number[]): Buffer;
+  of(...bytes: number[]): Buffer;
   concat(list: readonly Uint8Array[], totalLength?: number): Buffer;
   byteLength(text: string, encoding?: BufferEncoding): number;
 }

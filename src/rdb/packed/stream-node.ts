@@ -39,7 +39,7 @@ export interface NewEntry {
 }
 
 /** Concatenates strings into one buffer and records their ranges. */
-export function textsOf(texts: readonly Buffer[]): Texts {
+function textsOf(texts: readonly Buffer[]): Texts {
   const start = new Int32Array(texts.length);
   const end = new Int32Array(texts.length);
   for (let i = 0, at = 0; i < texts.length; i++) {
@@ -79,7 +79,7 @@ function haveSameFields({ texts }: StreamEntry, other: StreamEntry): boolean {
 }
 
 /** Writes the header of a node with `entries` entries, including the field names of the first one. */
-export function writeHead(into: ListpackWriter, { texts, first, fields }: NewEntry, entries: number): void {
+function writeHead(into: ListpackWriter, { texts, first, fields }: NewEntry, entries: number): void {
   into.clear();
   into.number(entries);
   into.number(0);
