@@ -92,6 +92,12 @@ export const knownDifferences: readonly KnownDifference[] = [
     kvorum: "$-1",
   },
   {
+    title: "`XINSERT`",
+    conversation: readScript("XADD s 1-1 a b | XDEL s 1-1 | XINSERT s 1-1 a b"),
+    redis: "-ERR unknown command 'XINSERT', with args beginning with: 's' '1-1' 'a' 'b' ",
+    kvorum: ":1",
+  },
+  {
     title: "`GETREV`",
     conversation: readScript("SET a 1 | GETREV a"),
     redis: "-ERR unknown command 'GETREV', with args beginning with: 'a' ",

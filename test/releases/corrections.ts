@@ -1,4 +1,4 @@
-import { fourthRelease, thirdRelease } from "../support/old-release.ts";
+import { fifthRelease, fourthRelease, thirdRelease } from "../support/old-release.ts";
 
 /**
  * A wrong result of a release, for which the working tree gives that of Redis. No entry can excuse a regression,
@@ -50,6 +50,13 @@ export const commandCorrections: readonly CommandCorrection[] = [
     result: /^\*/,
     example: "COMMAND INFO bgrewriteaof",
   },
+  ...[fourthRelease, fifthRelease].map((release) => ({
+    title: `COMMAND of ${release} lacked XCFGSET and XIDMPRECORD`,
+    release,
+    action: /^command($| info| list)/i,
+    result: /^\*/,
+    example: "COMMAND INFO xcfgset",
+  })),
   {
     title: "the error for unbalanced streams did not mention the ID +",
     release: thirdRelease,
