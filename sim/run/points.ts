@@ -1,7 +1,7 @@
 /**
  * Coverage points: rare states that the code reports by calling `reached`. The outer key is the source file
  * that reports the point, and the inner key is the point's name. `of` lists the related checklist items in
- * docs/internals/testing.md (by number) or simulator faults (by name). `is` describes the state from the view
+ * sim/README.md (by number) or simulator faults (by name). `is` describes the state from the view
  * of the reporting member. A simulator run over many seeds fails if any point is never reached (see
  * sim/README.md).
  */

@@ -1,4 +1,4 @@
-// Plants random one-line bugs, and reports which of them the tests catch. See docs/internals/testing.md.
+// Plants random one-line bugs, and reports which of them the tests catch. See test/README.md.
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
