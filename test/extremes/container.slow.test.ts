@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { Cluster } from "../support/cluster.ts";
 import { startKvorum } from "../support/command-line.ts";
+import { containerHeapOptions } from "../support/container-heap.ts";
 import { requireRight } from "../support/programs.ts";
 import { info } from "../support/server/cache-load.ts";
 import { RawClient } from "../support/server/raw-client.ts";
@@ -58,7 +59,7 @@ test("budgets follow the free memory at a follower, even if a member fails while
 /** Starts a node with --memory and 512 MiB for the duration of a test. */
 async function connectToMemoryNode(t: TestContext): Promise<RawClient> {
   const node = startKvorum(["start", "--memory", "--listen", "127.0.0.1:0", "--container-memory", "512mb"], {
-    nodeOptions: ["--max-old-space-size=256"],
+    nodeOptions: containerHeapOptions(512),
   });
   t.after(() => node.process.kill("SIGKILL"));
   const address = /serves on \S*?127\.0\.0\.1:(\d+)/;
@@ -144,7 +145,7 @@ test("a smaller member that joins replays no entry of a larger budget", async ()
   const script =
     "local t = {} for i = 1, 300 do t[i] = (i .. ('x'):rep(1e6)):upper() end return redis.call('INCR', 'n')";
   assert.equal(await cluster.call("n1", "EVAL", script, "0"), 1);
-  cluster.nodeOptions = ["--max-old-space-size=256"];
+  cluster.nodeOptions = containerHeapOptions(512);
   cluster.start("n2", "--join", cluster.peersOf("n1"), "--container-memory", "512mb");
   await cluster.logs("n2", /loaded the leader's snapshot/);
   assert.match(String(await cluster.call("n1", "EVAL", script, "0")), /more than 134 MiB/);

@@ -3,6 +3,7 @@ import { memoryOf } from "../../bench/measure/memory.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { Cluster } from "../support/cluster.ts";
 import type { Running } from "../support/command-line.ts";
+import { containerHeapOptions } from "../support/container-heap.ts";
 import { GrpcClient } from "../support/etcd/grpc.ts";
 import { until, workloadTimeoutMs } from "../support/until.ts";
 import { describe, type Step } from "./step.ts";
@@ -88,8 +89,7 @@ class LimitedMembers {
   async start(): Promise<void> {
     const cluster = this.#cluster;
     for (const [i, limitMiB] of this.#options.limitsMiB.entries()) {
-      // Node.js gives the heap half of a container.
-      cluster.nodeOptions = [`--max-old-space-size=${limitMiB / 2}`];
+      cluster.nodeOptions = containerHeapOptions(limitMiB);
       const flags = ["--cluster", cluster.list, "--container-memory", `${limitMiB}mb`];
       flags.push("--etcd-listen", `${cluster.hostOf(this.#ids[i]!)}:${etcdPort}`);
       this.#running.set(cluster.start(this.#ids[i]!, ...flags), limitMiB);

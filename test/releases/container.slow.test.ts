@@ -5,6 +5,7 @@ import { memoryOf } from "../../bench/measure/memory.ts";
 import type { Address } from "../../src/base/address.ts";
 import type { Reply } from "../../src/protocol/reply.ts";
 import { generate } from "../differential/generator.ts";
+import { containerHeapOptions } from "../support/container-heap.ts";
 import { procfs } from "../support/programs.ts";
 import { redis8, startRedis8 } from "../support/redis-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
@@ -21,8 +22,7 @@ function startInContainers(): ReturnType<typeof startServers> {
   return startServers(() => startRedis8("--enable-debug-command", "yes"), {
     ids: ["n1"],
     flags: ["--container-memory", `${containerMiB}mb`],
-    // The heap that Node.js chooses in such a container.
-    nodeOptions: [`--max-old-space-size=${containerMiB / 2}`],
+    nodeOptions: containerHeapOptions(containerMiB),
   });
 }
 
