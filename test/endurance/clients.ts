@@ -40,8 +40,9 @@ export class Clients {
   }
 
   [Symbol.dispose](): void {
+    // A reset during a shutdown fails. Node.js then never closes the socket, and hangs when it exits.
     for (const socket of this.#sockets)
-      if (this.id % 2 === 0 || socket.destroyed) socket.destroy();
+      if (this.id % 2 === 0 || !socket.writable) socket.destroy();
       else socket.resetAndDestroy();
   }
 }

@@ -1,3 +1,5 @@
+import { ChangeJournal } from "../../src/engine/state/history/journal.ts";
+import type { JournalPage } from "../../src/engine/state/history/journal-reader.ts";
 import type { Arena } from "../../src/engine/storage/memory/arena.ts";
 import { PagePool, pageBytes } from "../../src/engine/storage/memory/pages.ts";
 
@@ -5,6 +7,8 @@ import { PagePool, pageBytes } from "../../src/engine/storage/memory/pages.ts";
 
 const pools = new Set<PagePool>();
 const arenas = new Set<Arena>();
+const journals = new Set<WeakRef<ChangeJournal>>();
+const knownJournals = new WeakSet<ChangeJournal>();
 const pages = new Set<WeakRef<Buffer>>();
 const knownPages = new WeakSet<Buffer>();
 const { join, leave, take } = PagePool.prototype;
@@ -24,6 +28,16 @@ PagePool.prototype.take = function () {
   knownPages.add(page.bytes);
   return page;
 };
+for (const name of ["append", "appendOverwrite"] as const) {
+  const append: (...args: never[]) => unknown = ChangeJournal.prototype[name];
+  Object.assign(ChangeJournal.prototype, {
+    [name](this: ChangeJournal, ...args: never[]) {
+      if (!knownJournals.has(this)) journals.add(new WeakRef(this));
+      knownJournals.add(this);
+      return append.apply(this, args);
+    },
+  });
+}
 
 /** Releases the empty pages, which the node does only every 20 s. */
 export function dropSparePages(): void {
@@ -31,8 +45,8 @@ export function dropSparePages(): void {
 }
 
 /**
- * Returns the bytes that were never written and so take no memory, and two bounded kinds of waste: free slots that are
- * too few to defragment, and the last page that each of the engine's cursors has visited.
+ * Returns the bytes that were never written and so take no memory, and three bounded kinds of waste: free slots that are
+ * too few to defragment, the unused parts of a history's first and last page, and the last page that each of the engine's cursors has visited.
  */
 export function unusedPageBytes(): number {
   const sum = (bytesOf: (arena: Arena) => number): number =>
@@ -42,7 +56,18 @@ export function unusedPageBytes(): number {
   );
   const free = sum(({ residentBytes, usedBytes }) => residentBytes - usedBytes);
   const inUse = new Set([...arenas].flatMap(({ bytes }) => bytes));
+  let historyEnds = 0;
+  for (const reference of journals) {
+    const journal = reference.deref();
+    if (journal === undefined) journals.delete(reference);
+    else {
+      const { pages: own } = journal as unknown as { pages: readonly JournalPage[] };
+      for (const { memory } of own) inUse.add(memory.bytes);
+      const unused = own.length * pageBytes - (journal.bytes - journal.largeBytes);
+      historyEnds += Math.min(unused, 2 * pageBytes);
+    }
+  }
   const visited = [...pages].map((page) => page.deref()).filter((page) => page && !inUse.has(page));
   for (const page of pages) if (page.deref() === undefined) pages.delete(page);
-  return unwritten + Math.min(free, 8 * pageBytes) + Math.min(visited.length, 16) * pageBytes;
+  return unwritten + historyEnds + Math.min(free, 8 * pageBytes) + Math.min(visited.length, 16) * pageBytes;
 }

@@ -137,7 +137,10 @@ test("SORT with a destination key that is too long is rejected before it reaches
   await using node = await LiveServer.start();
   using client = await RawClient.connect(node.port);
   await client.call("MULTI");
-  assert.match(String(await client.call("SORT", "list", "STORE", "k".repeat(70_000))), /^-TOO_LARGE a key/);
+  assert.match(
+    String(await client.call("SORT", "list", "STORE", "k".repeat(70_000))),
+    /^-TOO_LARGE key exceeds/,
+  );
 });
 
 test("over-long settings and tracking prefixes are refused", async () => {

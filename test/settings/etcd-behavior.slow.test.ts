@@ -33,8 +33,8 @@ interface Reply {
 
 /** The machines of one cluster. Machine N has the addresses N and 100 + N, of which the second stands for 127.0.0.1. */
 class Machines implements AsyncDisposable {
-  readonly ca = makeAuthority("etcd-ca", 1);
-  readonly #client = makeCertificate(this.ca, "kube-apiserver-etcd-client", [], 1);
+  readonly ca = makeAuthority("etcd-ca", 365);
+  readonly #client = makeCertificate(this.ca, "kube-apiserver-etcd-client", [], 365);
   readonly #subnet = reserveSubnet();
   readonly #folder = new TemporaryFolder();
   readonly #running: Running[] = [];
@@ -65,7 +65,7 @@ class Machines implements AsyncDisposable {
   /** Issues a certificate for machine `n`, and returns the options that use it. */
   tls(prefix: "" | "peer-", n: number, name: string, ca: Authority = this.ca): Options {
     const hosts = ["127.0.0.1", `${this.#subnet}.${n}`, `${this.#subnet}.${100 + n}`];
-    const { certificate, key } = makeCertificate(ca, name, hosts, 1);
+    const { certificate, key } = makeCertificate(ca, name, hosts, 365);
     return {
       [`${prefix}cert-file`]: this.#write(`${name}-${n}.crt`, certificate),
       [`${prefix}key-file`]: this.#write(`${name}-${n}.key`, key),
@@ -243,7 +243,7 @@ for (const server of ["etcd", "kvorum"] as const)
 
     test("a separate peer CA, two peer URLs, mixed schemes, and limits that differ between members", async () => {
       await using m = new Machines(server);
-      const peerCa = makeAuthority("peer-ca", 1);
+      const peerCa = makeAuthority("peer-ca", 365);
       for (const n of [1, 2])
         m.start({
           ...m.member(n, 2),
