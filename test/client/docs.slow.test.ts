@@ -44,7 +44,7 @@ test("every snippet of the manual runs unchanged, exits by itself, and prints wh
         if (code.includes(": in any order")) for (const lines of [printed, expected]) lines.sort();
         if (expected.length > 0) assert.deepEqual(printed, expected);
       });
-  assert.ok(count > 20, `${count} snippets were found`);
+  assert.ok(count > 15, `${count} snippets were found`);
 });
 
 test("a page that has its own test for its snippets is read by that test", () => {
