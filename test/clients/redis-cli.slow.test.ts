@@ -17,7 +17,7 @@ describe("redis-cli", redisCli, () => {
   let node: SpawnedNode;
 
   before(async () => {
-    node = await SpawnedNode.start();
+    node = await SpawnedNode.startForLong();
   });
 
   after(() => node[Symbol.asyncDispose]());

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { childrenOf, readProcFile } from "../../scripts/process-tree.ts";
+import { containerHeapOptions } from "../support/container-heap.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { ShardedProcesses } from "../support/sharded-processes.ts";
 import { testSize } from "../support/test-size.ts";
@@ -82,7 +83,8 @@ for (const [dataMiB, policy] of [
   }, async (t) => {
     const limitBytes = testSize(384, 1024) * 2 ** 20;
     const args = ["--container-memory", String(limitBytes), "--maxmemory-policy", policy];
-    await using cluster = await ShardedProcesses.start({ machines: 1, args });
+    const environment = { NODE_OPTIONS: containerHeapOptions(limitBytes / 2 ** 20).join(" ") };
+    await using cluster = await ShardedProcesses.start({ machines: 1, args, environment });
     using client = await connect(cluster);
     const value = "x".repeat(4_000);
     const keys = Math.floor((dataMiB * 2 ** 20) / 4_200);
