@@ -146,6 +146,6 @@ test("a message over the limit, and more subscriptions than there may be, are re
   );
   for (let i = 0; i < limits.subscriptionsMax; i++)
     node.server.messages.join("channel", "a", { push() {}, destroy() {} });
-  assert.match(String(await client.call("subscribe", "b")), /^-TOO_LARGE .* 1000000 subscriptions/);
+  assert.match(String(await client.call("subscribe", "b")), /^-TOO_LARGE subscriptions .* 1000000,/);
   assert.equal(await client.call("get", "x"), null);
 });

@@ -13,10 +13,10 @@ import { Scene } from "./scene.ts";
 test("every event that a command can cause has a class", () => {
   const names = new Set(changeNamesById.flatMap(({ set, removed }) => [set, removed]));
   const untold = [...names].filter((event) => classOf(event) === undefined);
-  // FLUSHDB and SWAPDB concern no single key, and the others change only a group's state. Redis sends no
-  // notification for either.
-  const ofGroups = ["xack", "xautoclaim", "xclaim", "xnack", "xreadgroup"];
-  assert.deepEqual(untold.sort(), ["flushdb", "nothing", "swapdb", ...ofGroups]);
+  // FLUSHDB and SWAPDB concern no single key, and the others change only a stream's groups or idempotent IDs.
+  // Redis sends no notification for either.
+  const ofStreams = ["xack", "xautoclaim", "xcfgset", "xclaim", "xidmprecord", "xnack", "xreadgroup"];
+  assert.deepEqual(untold.sort(), ["flushdb", "nothing", "swapdb", ...ofStreams]);
 });
 
 /** Commands whose events are special: new keys, absent ones, and several keys at once. */
