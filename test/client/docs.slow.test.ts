@@ -26,7 +26,8 @@ function ownTestOf(path: string): string | undefined {
 
 test("every snippet of the manual runs unchanged, exits by itself, and prints what it says", async (t) => {
   const sentinelPort = await reservePort();
-  await using node = await SpawnedNode.start("--sentinel-listen", `127.0.0.1:${sentinelPort}`);
+  const flags = ["--memory", "--sentinel-listen", `127.0.0.1:${sentinelPort}`];
+  await using node = await SpawnedNode.startWith({ runMsMax: 0 }, ...flags);
   await using client = new KvClient(`127.0.0.1:${node.port}`);
   const redirection = new URL(import.meta.resolve("./redirect-ports.js"));
   redirection.search = `client=${node.port}&sentinel=${sentinelPort}`;

@@ -27,8 +27,7 @@ async function replicasOf(cluster: Cluster): Promise<number> {
 
 /** A replica serves before it has replied to the master, which omits it if its start has taken more than a second. */
 async function assertReplicas(cluster: Cluster, count: number): Promise<void> {
-  await until(async () => (await replicasOf(cluster)) >= count, 10);
-  assert.equal(await replicasOf(cluster), count);
+  await until(async () => (await replicasOf(cluster)) === count, 10);
 }
 
 test("add replica", async () => {
