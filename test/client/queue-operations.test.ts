@@ -81,6 +81,16 @@ test("a failure is described with its stack and causes, whatever was thrown", ()
   for (const value of [undefined, Object.create(null), hostile]) assert.ok(describeFailure(value)[0]);
 });
 
+test("the dead letter of an error without stack frames names the handler", async () => {
+  await using run = await VirtualJobs.start("a");
+  const error = Object.assign(new TypeError("fetch failed"), { stack: "" });
+  // `startWorker` wraps the handler in a function named `record`.
+  run.startWorker(() => Promise.reject(error), { backoff: [] });
+  await run.pass(100);
+  const [letter] = await run.jobs.deadLetters.range().toArray();
+  assert.equal(letter!.fields.stack, "TypeError: fetch failed\n    at record (<anonymous>)");
+});
+
 test("counts covers every state, before and after a worker has seen the jobs", async () => {
   await using run = await VirtualJobs.start();
   assert.equal(await countsOf(run), "0 0 0 0");

@@ -301,7 +301,12 @@ export class Worker<T> {
       const failing =
         refusal !== undefined || mayRepeat
           ? this.#refused.suspend(id, attempt, refusal).then(() => this.#member.claims.finish(claim))
-          : this.#fail(claim, attempt, this.#backoff[attempt - 1], describeFailure(error));
+          : this.#fail(
+              claim,
+              attempt,
+              this.#backoff[attempt - 1],
+              describeFailure(error, this.#handler.name),
+            );
       return failing.finally(() => this.#report(error, job));
     }
     // The next job is fetched while this one is acknowledged.
