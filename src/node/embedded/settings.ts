@@ -291,7 +291,8 @@ export interface NodeSettings {
    */
   readonly inlineProtocol?: OptionValue<"inlineProtocol">;
   /**
-   * `maxclients COUNT`: maximum number of connections; reduced if the open file limit (ulimit -n) is too low
+   * `maxclients COUNT`: maximum number of connections; reduced if memory or the open file limit (ulimit -n)
+   * is too low
    */
   readonly maxclients?: OptionValue<"maxclients">;
   /**

@@ -20,7 +20,7 @@ export class ClientSettings {
     cap: limits.clientsConfiguredMax,
     default: String(limits.clientsMax),
     scope: "node",
-    help: "maximum number of connections; reduced if the open file limit (ulimit -n) is too low",
+    help: "maximum number of connections; reduced if memory or the open file limit (ulimit -n) is too low",
   };
   readonly maxclientsPerAddress: Definition<number> = {
     name: "clients-per-address",
