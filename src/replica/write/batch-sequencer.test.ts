@@ -10,7 +10,7 @@ const session = 7;
 function interrupted(leads: boolean) {
   let nowMs = 1;
   const sequencer = new BatchSequencer("n1", 60_000, { monotonicMs: () => nowMs } as Clock);
-  const batchOf = (sequence: number) => ({ sequence, setAttempt() {} }) as unknown as Batch;
+  const batchOf = (sequence: number) => ({ sequence, number() {}, setAttempt() {} }) as unknown as Batch;
   const [first, second] = [batchOf(1), batchOf(2)];
   sequencer.opened(session, "n1");
   sequencer.begin(first);

@@ -2,7 +2,6 @@ import { assert } from "../../base/assert.ts";
 import { reached } from "../../base/reached.ts";
 import type { ForwardReply } from "../../peers/message.ts";
 import type { Clock } from "../../platform/clock.ts";
-import { sessionLost } from "../errors.ts";
 import type { Batch } from "./batch.ts";
 
 /** Time after which a message that the leader has not acknowledged is sent again. */
@@ -109,29 +108,26 @@ export class BatchSequencer {
     this.#sentMs = 0;
   }
 
-  /** Gives a batch the next sequence number. The number is consumed only when `begin` is called. */
-  number(batch: Batch): void {
-    assert(this.#session !== 0, "a batch is numbered within an open session");
-    batch.number(this.#session, this.#next);
-  }
-
   /**
-   * Records that the batch with the next number was sent or appended for the first time. It fails if its session was
-   * dropped meanwhile: an append can apply an earlier batch, which may find that the session has expired.
+   * Gives a batch the next sequence number. It is in flight from before its first append, because that can apply
+   * earlier entries, which may open another session or find that this one has expired.
    */
   begin(batch: Batch): void {
-    if (this.#session === 0) {
-      batch.error ??= sessionLost;
-      return;
-    }
-    this.#next++;
+    assert(this.#session !== 0, "a batch is numbered within an open session");
+    batch.number(this.#session, this.#next++);
     this.#inFlight.push(batch);
     this.#begunMs = this.#clock.monotonicMs();
   }
 
-  /** Records that this node, as the leader, has appended the batch that `next` returned, unless that was dropped meanwhile. */
-  delivered(): void {
-    if (this.next !== undefined) this.#delivered++;
+  /** Undoes `begin` for a batch that this node has refused to append, so that the next one gets its number. */
+  withdraw(batch: Batch): void {
+    batch.forgetNumber();
+    if (this.#inFlight.pop() !== undefined) this.#next--;
+  }
+
+  /** Records that this node, as the leader, has appended a batch, unless the entries that it applied meanwhile have changed `next`. */
+  delivered(batch: Batch): void {
+    if (this.next === batch) this.#delivered++;
   }
 
   /** Records that a message was sent to a remote leader. */

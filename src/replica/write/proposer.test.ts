@@ -530,16 +530,57 @@ test("a follower does not hold back a large batch, or wait for a slow commit", (
   assert.deepEqual(node.numbers, [1, 2, 3]);
 });
 
-test("a leader opens a new session if it loses the old one while it appends a batch", () => {
+test("a leader keeps its session if a repeated request for one is applied while it appends a batch", () => {
+  const node = Node.withSession();
+  node.leads = true;
+  node.propose = () => {
+    node.sequencer.opened(session + 1, "n1:i:3");
+    return 1;
+  };
+  const batches = [node.batch(), node.batch()];
+  for (const batch of batches) node.offer(batch);
+  assert.deepEqual([node.sequencer.find(session, 1), node.sequencer.find(session, 2)], batches);
+});
+
+test("a leader whose session is replaced while it appends a batch starts again at the first number", () => {
   const node = Node.withSession();
   node.leads = true;
   node.propose = () => {
     node.sequencer.drop();
+    node.sequencer.opened(session + 1, "n1:i:3");
     return 1;
   };
-  const lost = node.batch();
-  node.offer(lost);
-  assert.match(lost.error ?? "", /^UNKNOWN_OUTCOME this node's session has expired/);
+  node.offer(node.batch());
+  node.propose = () => 2;
+  const next = node.batch();
+  node.offer(next);
+  assert.deepEqual([next.session, next.sequence], [session + 1, 1]);
+});
+
+test("a new leader appends its second batch if the first is applied while it appends that again", () => {
+  const node = Node.withSession();
+  const [first, second] = [node.batch(), node.batch()];
+  node.offer(first);
+  node.reply(1);
+  node.offer(second);
+  node.lead(2);
+  const appended: number[] = [];
+  node.propose = (_kind, payload) => {
+    if (appended.length === 0) node.sequencer.settled(first);
+    return appended.push(sequenceOf(payload));
+  };
+  node.resume();
+  assert.deepEqual(appended, [1, 2]);
+});
+
+test("a leader opens a new session if it loses the old one while it appends a batch", () => {
+  const node = Node.withSession();
+  node.leads = true;
+  const lost: Batch[] = [];
+  node.propose = () => lost.push(...node.sequencer.drop());
+  const batch = node.batch();
+  node.offer(batch);
+  assert.deepEqual(lost, [batch], "the caller of drop answers it with an error");
   node.leads = false;
   node.sequencer.opened(session + 1, "n1:i:3");
   const next = node.batch();
