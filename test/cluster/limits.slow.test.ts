@@ -305,7 +305,9 @@ excess("more handshakes of TLS than a host may begin at a follower", async () =>
   const clients = await Promise.all(Array.from({ length: 55 }, () => cluster.client(id)));
   for (const client of clients) client.send("\x16");
   await until(async () => (await endedAt(id, "clients-per-address")) >= 5, 0);
-  leave(clients);
+  // A client that left now might still wait in the queue, and would not count as a failed handshake.
+  for (const client of clients) client.send("no TLS record");
   await until(async () => (await endedAt(id, "tls handshake")) >= 50, 0);
+  leave(clients);
   assert.equal(await endedAt(id, "clients-per-address"), 5);
 });
