@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { encodeRequest } from "../../../src/protocol/request-encoder.ts";
 import { RawClient } from "../../support/server/raw-client.ts";
-import { repeatWhile } from "../../support/until.ts";
+import { repeatWhile, until } from "../../support/until.ts";
 import { type Clients, mib, succeed, times, untilRefused } from "../clients.ts";
 import type { Case } from "../endure.ts";
 import { ports } from "../site.ts";
@@ -47,14 +47,15 @@ async function untilEvicted(clients: Clients, add: () => Promise<unknown>): Prom
 }
 
 const clientMemory = ["--maxmemory-clients", "12mb"];
+const part = encodeRequest(["SET", "key", value.repeat(20)]).subarray(0, -10);
+const addIncomplete = async (clients: Clients) => (await clients.redis()).send(part);
 
 const requests: Case = {
   name: "incomplete requests",
   args: clientMemory,
   stay: stayWriting,
   async fill(clients) {
-    const part = encodeRequest(["SET", "key", value.repeat(20)]).subarray(0, -10);
-    return { amount: await untilEvicted(clients, async () => (await clients.redis()).send(part)) };
+    return { amount: await untilEvicted(clients, () => addIncomplete(clients)) };
   },
   async visit(clients) {
     const client = await clients.redis(["ECHO", value.repeat(4)]);
@@ -78,7 +79,13 @@ const replies: Case = {
     await clients.redis(["INCR", "count"], ...times(200, () => ["ECHO", value]));
     const pipeline = Buffer.concat(reads.slice(500).map((command) => encodeRequest(command)));
     const stall = async () => (await clients.socket(ports.redis)).write(pipeline);
-    return { amount: await untilEvicted(clients, stall) };
+    let amount = await untilEvicted(clients, stall);
+    // An evicted client frees up to 7 MB, depending on what the kernel has buffered. Smaller ones must fit into that space.
+    await until(async () => {
+      amount = await clients.site.info("mem_clients_normal");
+      return amount >= 11 * mib || addIncomplete(clients).then(() => false);
+    }, 0);
+    return { amount };
   },
   async visit(clients) {
     const client = await clients.redis(["INCR", "count"], ["MGET", "value", "value", "value", "value"]);
