@@ -22,6 +22,8 @@ import { bindUnixSocket } from "./unix-socket.ts";
 
 const accepted: AcceptedConnections = new AcceptedConnections();
 const arrivals: Arrivals = new Arrivals(systemClock);
+/** An event loop iteration without work takes less than this. */
+const shortIterationMs = 0.25;
 
 /** The Net that uses real operating system sockets. */
 export const systemNet: Net = { listen, listenUnix, arrivals };
@@ -112,15 +114,20 @@ async function listen(options: ListenOptions, owner?: ClosableNet): Promise<List
   };
 }
 
-/** Resolves directly after a poll for I/O that has accepted no connection, if possible during a pause in the arrivals. */
+/**
+ * Resolves directly after a poll for I/O that has accepted no connection, if possible during a pause in the arrivals.
+ * Closing the port resets the connections that have arrived since that poll, so its iteration must also be short.
+ */
 async function untilQuiet(arrived: readonly net.Socket[]): Promise<void> {
   const startMs = systemClock.monotonicMs();
   await yieldToEventLoop(systemClock);
   for (let [count, arrivalMs] = [arrived.length, startMs]; ; count = arrived.length) {
+    const beforeMs = systemClock.monotonicMs();
     await yieldToEventLoop(systemClock);
     const nowMs = systemClock.monotonicMs();
+    const isQuiet = nowMs - arrivalMs >= limits.drainQuietMs || nowMs - startMs >= 10 * limits.drainQuietMs;
     if (arrived.length > count) arrivalMs = nowMs;
-    else if (nowMs - arrivalMs >= limits.drainQuietMs || nowMs - startMs >= 10 * limits.drainQuietMs) return;
+    else if (isQuiet && nowMs - beforeMs < shortIterationMs) return;
     if (nowMs - startMs >= limits.drainOpeningMs) return;
   }
 }
