@@ -67,6 +67,11 @@ export class RecordGroup {
     return this.#parts;
   }
 
+  /** Drops the references to the written payloads, each of which may be part of a far larger buffer. */
+  release(): void {
+    this.#parts = [];
+  }
+
   #store(payload: Buffer): StoredPayload {
     const mask = maskFor(payload, this.#position + this.bytes + recordHeaderBytes);
     return { bytes: mask === 0 ? payload : masked(payload, mask), mask };

@@ -1,5 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { SimDisk } from "../../../sim/disk/disk.ts";
 import {
   allEntries,
@@ -35,6 +38,18 @@ function callsOf(disk: SimDisk): Map<string, number> {
 function segmentsOf(disk: SimDisk): string[] {
   return [...disk.snapshotFiles().keys()].filter((path) => path.endsWith(".log")).sort();
 }
+
+test("an idle log keeps no reference to the long payload that it wrote last", async () => {
+  setFlagsFromString("--expose-gc");
+  const log = await TestLog.open(new SimDisk());
+  const payload = new WeakRef(Buffer.alloc(limits.logCopyBytesMax + 1, "x"));
+  log.append({ ...entry(1), payload: payload.deref()! });
+  await log.settled();
+  log.wal.evict(1);
+  await nextTurn();
+  runInNewContext("gc")();
+  assert.equal(payload.deref(), undefined);
+});
 
 test("after a change to fsync always, earlier and later entries survive a crash of the machine", async () => {
   const disk = new SimDisk();
