@@ -543,18 +543,20 @@ test("a leader keeps its session if a repeated request for one is applied while 
 });
 
 test("a leader whose session is replaced while it appends a batch starts again at the first number", () => {
-  const node = Node.withSession();
-  node.leads = true;
-  node.propose = () => {
-    node.sequencer.drop();
-    node.sequencer.opened(session + 1, "n1:i:3");
-    return 1;
-  };
-  node.offer(node.batch());
-  node.propose = () => 2;
-  const next = node.batch();
-  node.offer(next);
-  assert.deepEqual([next.session, next.sequence], [session + 1, 1]);
+  for (const result of [1, "transferring"] as const) {
+    const node = Node.withSession();
+    node.leads = true;
+    node.propose = () => {
+      node.sequencer.drop();
+      node.sequencer.opened(session + 1, "n1:i:3");
+      return result;
+    };
+    node.offer(node.batch());
+    node.propose = () => 2;
+    const next = node.batch();
+    node.offer(next);
+    assert.deepEqual([next.session, next.sequence], [session + 1, 1]);
+  }
 });
 
 test("a new leader appends its second batch if the first is applied while it appends that again", () => {
