@@ -199,7 +199,7 @@ export const clientLimits = {
   drainReadMsMax: 7_000,
   /** How long a shutdown executes the HTTP requests that have begun. The largest pipeline takes a few seconds. */
   drainMsMax: 10_000,
-  /** A port that is draining closes once no connection has arrived for this long, or after ten times as long. */
+  /** A port that is draining waits until no connection has arrived for this long, but at most ten times as long. It closes after the next short event loop iteration. */
   drainQuietMs: 25,
   /** After this time, a shutdown abandons its pending commands and its snapshot. The log has all acknowledged writes. */
   stopWorkMsMax: 20_000,

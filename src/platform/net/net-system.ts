@@ -22,8 +22,8 @@ import { bindUnixSocket } from "./unix-socket.ts";
 
 const accepted: AcceptedConnections = new AcceptedConnections();
 const arrivals: Arrivals = new Arrivals(systemClock);
-/** An event loop iteration without work takes less than this. */
-const shortIterationMs = 0.25;
+/** An event loop iteration counts as short if it takes less than this fraction of a drain so far. A busy node has no empty ones. */
+const shortIterationShare = 0.01;
 
 /** The Net that uses real operating system sockets. */
 export const systemNet: Net = { listen, listenUnix, arrivals };
@@ -127,7 +127,7 @@ async function untilQuiet(arrived: readonly net.Socket[]): Promise<void> {
     const nowMs = systemClock.monotonicMs();
     const isQuiet = nowMs - arrivalMs >= limits.drainQuietMs || nowMs - startMs >= 10 * limits.drainQuietMs;
     if (arrived.length > count) arrivalMs = nowMs;
-    else if (isQuiet && nowMs - beforeMs < shortIterationMs) return;
+    else if (isQuiet && nowMs - beforeMs < (nowMs - startMs) * shortIterationShare) return;
     if (nowMs - startMs >= limits.drainOpeningMs) return;
   }
 }
