@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { test } from "node:test";
 import { until } from "../../test/support/until.ts";
 import { systemClock } from "./clock.ts";
@@ -57,4 +58,19 @@ test("the process reports its memory and its time, which only increases", () => 
   assert.ok(systemProcess.residentBytes() > 10_000_000);
   assert.ok(systemProcess.residentBytes() < systemProcess.systemBytes);
   assert.equal(systemProcess.id, process.pid);
+});
+
+test("a collection returns the pages of a large heap to the system", () => {
+  const program = `
+    import { systemProcess } from ${JSON.stringify(new URL("process.js", import.meta.url))};
+    globalThis.objects = Array.from({ length: 1_500_000 }, (_, i) => ({ list: [i] }));
+    systemProcess.heap.allocatedBytes();
+    const before = systemProcess.residentBytes();
+    globalThis.objects = undefined;
+    // Node.js 20 finishes freeing the pages in the next collection.
+    for (let i = 0; i < 2; i++) systemProcess.heap.collect();
+    console.log(before - systemProcess.residentBytes());`;
+  const args = ["--max-semi-space-size=1", "--input-type=module", "--eval", program];
+  const freedBytes = Number(execFileSync(process.execPath, args));
+  assert.ok(freedBytes > 80 * 2 ** 20, `${freedBytes} bytes`);
 });

@@ -73,7 +73,8 @@ export const systemProcess: HostProcess = {
   residentBytes: () => process.memoryUsage.rss(),
   heap: {
     allocatedBytes() {
-      const { used_heap_size, external_memory } = getHeapStatistics();
+      const { used_heap_size, total_heap_size, external_memory } = getHeapStatistics();
+      heapPeakBytes = Math.max(heapPeakBytes, total_heap_size);
       return used_heap_size + external_memory;
     },
     collect,
@@ -86,16 +87,25 @@ export const systemProcess: HostProcess = {
   watchLoop,
 };
 
-let gc: ((isMinor?: boolean) => void) | undefined = globalThis.gc;
+let gc: NodeJS.GCFunction | undefined = globalThis.gc;
+/** The largest size of the heap that was seen since V8 last returned its free pages to the system. */
+let heapPeakBytes = 0;
+/** Returning the free pages takes two further collections, which is not worthwhile for less than this. */
+const returnedBytesMin = 16 * 2 ** 20;
 
 function collect(): void {
   if (gc === undefined) {
     // The flag adds `gc` only to contexts that are created while it is set.
     setFlagsFromString("--expose-gc");
-    gc = runInNewContext("gc") as () => void;
+    gc = runInNewContext("gc") as NodeJS.GCFunction;
     setFlagsFromString("--no-expose-gc");
   }
   gc();
+  // From Node.js 22 on, an ordinary collection keeps the freed pages resident, where buffers cannot reuse them.
+  if (heapPeakBytes - getHeapStatistics().total_heap_size >= returnedBytesMin) {
+    gc({ type: "major", execution: "sync", flavor: "last-resort" });
+    heapPeakBytes = 0;
+  }
   // Another thread frees the buffers. A minor collection waits for it.
   gc(true);
 }
