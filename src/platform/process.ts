@@ -5,6 +5,7 @@ import { runInNewContext } from "node:vm";
 import { containerLimit } from "./cgroup.ts";
 import { systemClock } from "./clock.ts";
 import { allocateReleasable } from "./mapped-memory.ts";
+import { oldHeapBytesOf } from "./old-heap.ts";
 import { realRunningMs } from "./real-time.ts";
 import { timerObservers } from "./system-timers.ts";
 
@@ -21,6 +22,8 @@ export interface HostProcess {
   readonly memoryBytes: number;
   /** Maximum size of the JavaScript heap; absent if it is unknown. */
   readonly heapBytesMax?: number;
+  /** The part of `heapBytesMax` for long-lived objects; absent if it is unknown. */
+  readonly oldHeapBytesMax?: number | undefined;
   /** Maximum number of open files and connections (`ulimit -n`); absent if there is no limit. */
   readonly openFilesMax?: number;
   /** Resident set size (RSS) of the process. */
@@ -66,6 +69,10 @@ export const systemProcess: HostProcess = {
   },
   get heapBytesMax() {
     return getHeapStatistics().heap_size_limit;
+  },
+  get oldHeapBytesMax() {
+    const options = [process.env.NODE_OPTIONS, ...process.execArgv].join(" ");
+    return oldHeapBytesOf(options, systemProcess.memoryBytes, systemProcess.heapBytesMax!);
   },
   get openFilesMax() {
     return readOpenFilesMax();

@@ -1,3 +1,4 @@
+import { youngHeapBytes } from "../../base/limits/budgets.ts";
 import { limits } from "../../base/limits.ts";
 import type { MemberMemory } from "../../engine/replicated-limits.ts";
 import type { HostProcess } from "../../platform/process.ts";
@@ -48,8 +49,10 @@ export function defaultMaxmemoryFor(containerBytes: number): number {
 /** Returns the memory from which this member's budgets follow. */
 export function memberMemoryOf(
   containerBytes: number,
-  { heapBytesMax = Number.POSITIVE_INFINITY }: HostProcess,
+  { heapBytesMax = Number.POSITIVE_INFINITY, oldHeapBytesMax = 0 }: HostProcess,
 ): MemberMemory {
-  const heapBytes = heapBytesMax < limits.heapBytesMin ? heapBytesMax : Number.POSITIVE_INFINITY;
+  // The budgets subtract `youngHeapBytes` from the heap, but in a small container V8's young generation is smaller.
+  const bytes = Math.max(heapBytesMax, oldHeapBytesMax + youngHeapBytes);
+  const heapBytes = bytes < limits.heapBytesMin ? bytes : Number.POSITIVE_INFINITY;
   return { processBytes: containerBytes, heapBytes };
 }
