@@ -4,7 +4,7 @@ import { TurnClock } from "../../../test/support/server/turn-clock.ts";
 import { systemProcess } from "../../platform/process.ts";
 import { defaults } from "../../settings/table.ts";
 import { Collector } from "./collector.ts";
-import { containerBytesOf, containerWarning, defaultMaxmemoryFor } from "./container.ts";
+import { containerBytesOf, containerWarning, defaultMaxmemoryFor, memberMemoryOf } from "./container.ts";
 
 const MiB = 2 ** 20;
 
@@ -26,6 +26,13 @@ test("a maxmemory that cannot be reached and a small container cause a warning",
   assert.match(containerWarning(128 * MiB, 0)!, /at least 256 MiB/);
   assert.equal(containerWarning(512 * MiB, 400 * MiB), undefined);
   assert.equal(containerWarning(Number.POSITIVE_INFINITY, 400 * MiB), undefined);
+});
+
+test("the reported heap does not depend on the size of the young generation", () => {
+  for (const youngMiB of [3, 48, 192]) {
+    const host = { ...systemProcess, heapBytesMax: (200 + youngMiB) * MiB, oldHeapBytesMax: 200 * MiB };
+    assert.equal(memberMemoryOf(Number.POSITIVE_INFINITY, host).heapBytes, 248 * MiB);
+  }
 });
 
 test("garbage is collected only near the limit, and only after new allocations", () => {

@@ -49,10 +49,10 @@ export function defaultMaxmemoryFor(containerBytes: number): number {
 /** Returns the memory from which this member's budgets follow. */
 export function memberMemoryOf(
   containerBytes: number,
-  { heapBytesMax = Number.POSITIVE_INFINITY, oldHeapBytesMax = 0 }: HostProcess,
+  { heapBytesMax = Number.POSITIVE_INFINITY, oldHeapBytesMax }: HostProcess,
 ): MemberMemory {
-  // The budgets subtract `youngHeapBytes` from the heap, but in a small container V8's young generation is smaller.
-  const bytes = Math.max(heapBytesMax, oldHeapBytesMax + youngHeapBytes);
+  // The replicated budgets assume a young generation of `youngHeapBytes`, whatever size V8 has chosen.
+  const bytes = oldHeapBytesMax === undefined ? heapBytesMax : oldHeapBytesMax + youngHeapBytes;
   const heapBytes = bytes < limits.heapBytesMin ? bytes : Number.POSITIVE_INFINITY;
   return { processBytes: containerBytes, heapBytes };
 }

@@ -61,7 +61,7 @@ export class Releaser {
   }
 }
 
-/** A collection blocks the node for 10 to 20 ms, so it runs rarely, and only for a noticeable amount. */
+/** A collection blocks the node for tens of milliseconds, so it runs rarely, and only for a noticeable amount. */
 const intervalMs = 20_000;
 const freedBytesMin = 8_388_608;
 /** The limits of the background work in a tick of 100 ms. A step moves up to 64 records. */
