@@ -20,12 +20,20 @@ const denseSource: Line = ["SET", "source", "v".repeat(size)];
 const bitOffsets = Array.from({ length: size / 4_000 }, (_, i) => `${8 * (size - i * 4_000)}`);
 const members: Line = ["SADD", "source", ...Array.from({ length: 900 }, (_, i) => `${i}`.padEnd(1_000, "m"))];
 
+/** Each client has its own source, because a value that two clients fill in turn would become sparse. */
+function fillAndRename(key: string): Line[] {
+  const [client, index] = key.split(":");
+  const own = `source:${client}`;
+  const first = index === "0" ? [["SET", own, "v".repeat(size)]] : [];
+  return [...first, ["SETRANGE", own, `${size}`, "x"], ["RENAME", own, key]];
+}
+
 /** Commands that store about `size` bytes at a key, and a command that precedes them. */
 const loads: Readonly<Record<string, readonly [store: (key: string) => Line[], first?: Line]>> = {
   SET: [(key) => [["SET", key, "v".repeat(size)]]],
   SETBIT: [(key) => bitOffsets.map((offset) => ["SETBIT", key, offset, "1"])],
   BITFIELD: [(key) => [["BITFIELD", key, ...bitOffsets.flatMap((offset) => ["SET", "u8", offset, "1"])]]],
-  "SETRANGE and RENAME": [(key) => [source, ["RENAME", "source", key]], source],
+  "SETRANGE and RENAME": [fillAndRename],
   COPY: [(key) => [["COPY", "source", key]], denseSource],
   BITOP: [(key) => [["BITOP", "NOT", key, "source"]], source],
   "BITOP of a sparse bitmap": [
