@@ -1,3 +1,4 @@
+import { shuffled } from "../chance.ts";
 import type { Action, PartAction, ReadMode } from "../history/history.ts";
 import type { Prng } from "../prng.ts";
 
@@ -189,7 +190,7 @@ export class ActionSource {
   /** Generates MGET, MSET or a mixed transaction. */
   #several(): Action {
     const { keys } = this.#options;
-    const two = [...keys].sort(() => this.#random.below(3) - 1).slice(0, 2);
+    const two = shuffled(this.#random, keys).slice(0, 2);
     switch (this.#random.below(4)) {
       case 0:
         return { type: "exec", argument: two.map((key) => ({ type: "get", key })) };
