@@ -22,6 +22,9 @@ export const fourthRelease = "25e85215";
 /** Release 0.4.0, the first with job workers in the client. */
 export const fifthRelease = "dc3445ed";
 
+/** Release 0.5.0, the first with `engine-version-max`. */
+export const sixthRelease = "fa183d02";
+
 export interface Release {
   readonly commit: string;
   /** The highest engine version that the release supports. */
@@ -35,6 +38,7 @@ export const releases: readonly Release[] = [
   { commit: thirdRelease, engineVersion: 8 },
   { commit: fourthRelease, engineVersion: 9 },
   { commit: fifthRelease, engineVersion: 10 },
+  { commit: sixthRelease, engineVersion: 11 },
 ];
 
 /** Returns whether an upgrade from the release `commit` to the working tree raises the engine version. */
