@@ -75,6 +75,7 @@ function aboutProcess(text: MetricsText, server: ServerContext): void {
 function aboutClients(text: MetricsText, server: ServerContext): void {
   const { clients, stats, clientMemory, messages } = server;
   const blocked = [...clients.values()].filter(({ isBlocked }) => isBlocked).length;
+  const tlsFiles = Object.entries(server.parts.tls?.expiry() ?? {});
   text
     .gauge("kvorum_clients", "Connected clients.", [clients.size])
     .gauge("kvorum_clients_max", "Maximum number of connected clients (maxclients).", [server.clientsMax])
@@ -97,8 +98,16 @@ function aboutClients(text: MetricsText, server: ServerContext): void {
     .gauge(
       "kvorum_certificate_expiry_time_seconds",
       "Expiry time of the certificates in each TLS file, in Unix seconds.",
-      ...Object.entries(server.parts.tls?.expiryMs() ?? {}).map(
-        ([file, ms]): Sample => [ms / 1000, { file }],
+      ...tlsFiles.map(([file, { atMs }]): Sample => [atMs / 1000, { file }]),
+    )
+    .gauge(
+      "kvorum_certificate_warning_time_seconds",
+      "Time from which a certificate in each TLS file is due for renewal, in Unix seconds.",
+      ...tlsFiles.map(
+        ([file, { inUse }]): Sample => [
+          Math.min(...inUse.map(({ warningAtMs }) => warningAtMs)) / 1000,
+          { file },
+        ],
       ),
     )
     .counter("kvorum_received_bytes_total", "Bytes received from clients.", [stats.receivedBytes])

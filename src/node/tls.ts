@@ -149,7 +149,7 @@ export class NodeTls {
     this.info = {
       certificates,
       refusals: { handshake: 0, plain: 0, address: 0 },
-      expiryMs: () => ({ ...certificates.expiryMs, ...peerCertificates.expiryMs }),
+      expiry: () => ({ ...certificates.expiry, ...peerCertificates.expiry }),
     };
     this.#logger = logger;
     this.#settings = { tlsAuthClients: clients, loginMsMax, maxclientsPerAddress };

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { copyFileSync, readdirSync, rmSync, statfsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
+import { makeAuthority, makeCertificate } from "../../src/certificates/certificate.ts";
 import { bundled } from "../support/bundled.ts";
 import { Cluster } from "../support/cluster.ts";
 import { runKvorum } from "../support/command-line.ts";
@@ -169,7 +170,12 @@ const faults: Readonly<Record<string, Fault>> = {
     remedy: (site, id) => site.setFaults(id, {}),
   },
   "an expiring certificate": {
-    begin: (site, id) => site.renew(id, 1),
+    begin(site, id) {
+      // The certificate is backdated by a day, so a fifth of its lifetime is left.
+      const { certificate, key } = makeCertificate(makeAuthority("ca", 1), id, ["localhost"], 0.25);
+      writeFileSync(join(site.folder.path, `${id}.key`), key);
+      writeFileSync(join(site.folder.path, `${id}.crt`), certificate);
+    },
     problems: /^ID: a certificate expires soon$/,
     mayStop: true,
     remedy: (site, id) => site.renew(id, 365),

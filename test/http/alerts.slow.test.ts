@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
-import { certificate, privateKey } from "../support/certificate.ts";
+import { makeAuthority, makeCertificate } from "../../src/certificates/certificate.ts";
 import { Cluster } from "../support/cluster.ts";
 import { runKvorum } from "../support/command-line.ts";
 import { reservePort } from "../support/ports.ts";
@@ -122,18 +122,30 @@ describe("the alert rules", promtool, () => {
     await assertFiring(() => halfFull);
   });
 
-  test("report a certificate that expires soon", async () => {
+  test("and status --check report a certificate only in the last third of its lifetime", async () => {
     using folder = new TemporaryFolder();
     const [address, file] = [`127.0.0.1:${await reservePort()}`, join(folder.path, "node.pem")];
-    writeFileSync(file, `${certificate}\n${privateKey}`);
     const tls = ["--tls-cert-file", file, "--tls-key-file", file, "--tls-plain", "yes"];
-    await using _node = await SpawnedNode.start("--http-listen", address, ...tls);
-    const valid = await scrape(address);
-    await assertFiring(() => valid);
-    await assertFiring(
-      () => changed(valid, /^kvorum_certificate_expiry/, 86_400),
-      "KvorumCertificateExpires",
+    // Certificates are backdated by a day, so one for 0.25 days has a fifth of its lifetime left.
+    async function observe(days: number, caDays: number): Promise<{ metrics: Scrape; code: unknown }> {
+      const authority = makeAuthority("ca", caDays);
+      const { certificate, key } = makeCertificate(authority, "node", ["localhost"], days);
+      writeFileSync(file, certificate + authority.certificate + key);
+      await using node = await SpawnedNode.start("--http-listen", address, ...tls);
+      const { code } = await runKvorum(["status", "-c", `127.0.0.1:${node.port}`, "--check"]);
+      return { metrics: await scrape(address), code };
+    }
+    const fresh = await observe(7, 365);
+    assert.equal(fresh.code, 0);
+    await assertFiring(() => fresh.metrics);
+    for (const { metrics, code } of [await observe(0.25, 365), await observe(7, 0.25)]) {
+      assert.equal(code, 1);
+      await assertFiring(() => metrics, "KvorumCertificateExpires");
+    }
+    const ofOldRelease = new Map(
+      [...fresh.metrics].filter(([name]) => !name.includes("certificate_warning")),
     );
+    await assertFiring(() => ofOldRelease, "KvorumCertificateExpires");
   });
 
   test("have all fired", () => {

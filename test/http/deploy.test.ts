@@ -94,8 +94,9 @@ test("dashboard and alerts use metrics that a leader exports", async () => {
   // A node on its own has no other members.
   given.add("kvorum_member_lag_entries");
   given.add("kvorum_member_silent_seconds");
-  // This one has no certificate: test/security/tls.slow.test.ts reads the metric.
+  // This one has no certificate: test/security/tls.slow.test.ts reads the metrics.
   given.add("kvorum_certificate_expiry_time_seconds");
+  given.add("kvorum_certificate_warning_time_seconds");
   const read = files
     .filter(([name]) => name === "grafana.json" || name === "alerts.yaml")
     .flatMap(([, content]) => [...content.matchAll(/\bkvorum_[a-z_]+/g)].map(([name]) => name));

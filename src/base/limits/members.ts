@@ -245,7 +245,10 @@ export const memberLimits = {
   slowLeaderFactor: 4,
   /** How long a member that was too slow as the leader is avoided. It bounds the rate of useless transfers. */
   slowLeaderMemoryMs: 600_000,
-  /** How long before its expiry a certificate causes a warning. It leaves time to order a new one. */
+  /**
+   * How long before its expiry a certificate causes a warning, unless a third of its lifetime is less. It leaves time to
+   * order a new one.
+   */
   certificateWarningMs: 1_209_600_000, // 14 days
   /** Number of (log index, time) samples kept to compute replication lag. They are enough to cover days. */
   lagMarks: 512,

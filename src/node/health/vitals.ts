@@ -99,18 +99,19 @@ export class Vitals implements Readings {
 }
 
 function expiryAlarms({ parts, clock }: ServerContext): Alarm[] {
-  return Object.entries(parts.tls?.expiryMs() ?? {})
-    .filter(([, expiryMs]) => expiryMs < clock.wallMs() + limits.certificateWarningMs)
-    .map(([setting, expiryMs]) => {
-      const hasExpired = expiryMs < clock.wallMs();
-      const time = new Date(expiryMs).toISOString();
-      const effect = hasExpired
-        ? `expired on ${time}, so new TLS connections fail`
-        : `expires on ${time}, after which new TLS connections fail`;
-      return {
-        severity: hasExpired ? "critical" : "warning",
-        summary: hasExpired ? summaries.expired : "a certificate expires soon",
-        detail: `The certificate in ${setting} ${effect}. Replace the file; no restart is needed.`,
-      };
-    });
+  const nowMs = clock.wallMs();
+  return Object.entries(parts.tls?.expiry() ?? {}).flatMap(([setting, { inUse }]) => {
+    const due = inUse.find(({ warningAtMs }) => warningAtMs < nowMs);
+    if (due === undefined) return [];
+    const hasExpired = due.atMs < nowMs;
+    const time = new Date(due.atMs).toISOString();
+    const effect = hasExpired
+      ? `expired on ${time}, so new TLS connections fail`
+      : `expires on ${time}, after which new TLS connections fail`;
+    return {
+      severity: hasExpired ? "critical" : "warning",
+      summary: hasExpired ? summaries.expired : "a certificate expires soon",
+      detail: `The certificate in ${setting} ${effect}. Its subject is "${due.subject}". Replace the file; no restart is needed.`,
+    };
+  });
 }

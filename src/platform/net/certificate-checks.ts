@@ -34,23 +34,6 @@ export function isKeyOf(certificate: X509Certificate, key: Buffer): boolean {
   return certificate.checkPrivateKey(createPrivateKey(key));
 }
 
-/** Returns the latest expiry time of these certificates, as a Unix time in ms. */
-export function lastExpiryMs(certificates: readonly X509Certificate[]): number {
-  return Math.max(...certificates.map(({ validTo }) => Date.parse(validTo)));
-}
-
-/**
- * Returns the expiry time of a chain as a Unix time in ms. This is the earlier of the leaf's expiry and that
- * of its longest-lived issuer in the chain.
- */
-export function chainExpiryMs([leaf, ...others]: readonly X509Certificate[]): number {
-  const issuers = others.filter((issuer) => isSignedBy(leaf!, issuer));
-  return Math.min(
-    lastExpiryMs([leaf!]),
-    issuers.length > 0 ? lastExpiryMs(issuers) : Number.POSITIVE_INFINITY,
-  );
-}
-
 export function isSignedBy(certificate: X509Certificate, issuer: X509Certificate): boolean {
   return certificate.issuer === issuer.subject && certificate.verify(issuer.publicKey);
 }

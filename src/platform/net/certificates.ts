@@ -3,7 +3,8 @@ import { readFileSync, statSync } from "node:fs";
 import { createSecureContext, type SecureContextOptions } from "node:tls";
 import { KvorumError } from "../../base/errors.ts";
 import { realWallMs } from "../real-time.ts";
-import { chainExpiryMs, isKeyOf, isSignedBy, lastExpiryMs, parseCertificates } from "./certificate-checks.ts";
+import { isKeyOf, isSignedBy, parseCertificates } from "./certificate-checks.ts";
+import { expiryOfFiles, type FileExpiry } from "./certificate-expiry.ts";
 
 /** Paths of a node's PEM files: certificate, private key and CA bundle. */
 export interface CertificateFiles {
@@ -32,12 +33,8 @@ export interface MemberCertificates {
 export class Certificates {
   /** The loaded PEM data, as options for tls.createServer and tls.connect. */
   options: Required<Pick<SecureContextOptions, "cert" | "key">> & Pick<SecureContextOptions, "ca">;
-  /**
-   * Maps a setting name (such as tls-cert-file) to its file's expiry as a Unix time in ms. The
-   * node's certificate file expires with its leaf or that leaf's issuer, and the CA file with its
-   * longest-lived certificate.
-   */
-  expiryMs: Readonly<Record<string, number>> = {};
+  /** Maps a setting name, such as tls-cert-file, to the expiry of its file. */
+  expiry: Readonly<Record<string, FileExpiry>> = {};
   /** Whether the CA file can verify this node's own certificate. */
   isTrustedByOwnCa = false;
   /** The prefix of the settings that name the files. */
@@ -140,11 +137,12 @@ export class Certificates {
       const why = error instanceof Error ? error.message : String(error);
       throw new KvorumError("ERR", `the certificate ${cert} cannot be used with the key ${key}: ${why}`);
     }
-    const expiryMs = {
-      [`${this.prefix}-cert-file`]: chainExpiryMs(chain),
-      ...(authorities.length > 0 && { [`${this.prefix}-ca-cert-file`]: lastExpiryMs(authorities) }),
+    const files = expiryOfFiles(chain, authorities);
+    const expiry = {
+      [`${this.prefix}-cert-file`]: files.cert,
+      ...(files.ca && { [`${this.prefix}-ca-cert-file`]: files.ca }),
     };
-    for (const [setting, atMs] of Object.entries(expiryMs)) {
+    for (const [setting, { atMs }] of Object.entries(expiry)) {
       if (atMs >= realWallMs()) continue;
       const path = setting === `${this.prefix}-cert-file` ? cert : ca;
       throw new KvorumError(
@@ -152,7 +150,7 @@ export class Certificates {
         `${setting}: ${path} expired on ${new Date(atMs).toISOString()}; renew it`,
       );
     }
-    this.expiryMs = expiryMs;
+    this.expiry = expiry;
     this.#chain = chain;
     this.isTrustedByOwnCa = chain.some((own) => authorities.some((issuer) => isSignedBy(own, issuer)));
     return options;

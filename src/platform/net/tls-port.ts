@@ -66,8 +66,8 @@ export type TlsRefusals = Record<"handshake" | "plain" | "address", number>;
 
 /** The TLS state that a node exposes to monitoring. */
 export type TlsInfo = Pick<TlsPortOptions, "certificates" | "refusals"> & {
-  /** Like `Certificates.expiryMs`, including the files for members. */
-  expiryMs(): Certificates["expiryMs"];
+  /** Like `Certificates.expiry`, including the files for members. */
+  expiry(): Certificates["expiry"];
 };
 
 /** The first byte of a TLS connection. No Redis command, text line or HTTP request starts with it. */
