@@ -106,17 +106,75 @@ test("a handler's OOM uses no attempt if there is space again at once, and is no
   assert.deepEqual([calls("once"), await run.jobs.size(), await run.deadLetters()], [2, 1, []]);
 });
 
-for (const pauseMs of [600, 5_000])
-  test(`a handler's timeout in an outage of ${pauseMs} ms uses no attempt`, async () => {
-    await using run = await VirtualJobs.start("a");
-    const handler = async (): Promise<void> => {
-      if (run.attempts.length === 1) await run.call(`CLIENT PAUSE ${pauseMs} WRITE`);
-      await write(run, 500);
-    };
-    run.startWorker(handler, { backoff: [], onInterrupted: () => {} });
-    await run.pass(9_000);
-    assert.deepEqual([run.attempts.length, await run.jobs.size(), await run.deadLetters()], [2, 0, []]);
+const readOnlyScript = (run: VirtualJobs, timeout: number): Promise<unknown> =>
+  run.core.run({ kind: "read", words: ["EVAL_RO", "return 1", 0], convert: String }, { timeout });
+
+/** Requests that time out after 500 ms, and for how long the store may then be silent before that is an outage. */
+const timeouts: Record<string, [request: (run: VirtualJobs) => Promise<unknown>, silentMsMax: number]> = {
+  command: [(run) => write(run, 500), 1_000],
+  script: [(run) => readOnlyScript(run, 500), 11_000],
+  transaction: [
+    (run) => run.core.runAll([{ kind: "write", words: ["INCR", "n"], convert: String }], { timeout: 500 }),
+    11_000,
+  ],
+  attempt: [(run) => run.pass(900), 11_000],
+};
+for (const [name, [request, silentMsMax]] of Object.entries(timeouts))
+  test(`the timeout of a handler's ${name} uses the attempt, unless the worker observes an outage`, async () => {
+    for (const isOutage of [false, true]) {
+      await using run = await VirtualJobs.start("a");
+      const handler = async (): Promise<void> => {
+        if (run.attempts.length > 1) return;
+        await run.call(`CLIENT PAUSE ${500 + silentMsMax + (isOutage ? 300 : -300)} ALL`);
+        await request(run);
+      };
+      run.startWorker(handler, { backoff: [], timeout: name === "attempt" ? 500 : 0, onInterrupted() {} });
+      await run.pass(15_000);
+      assert.deepEqual(
+        [run.attempts.length, (await run.deadLetters()).length, await run.jobs.size()],
+        isOutage ? [2, 0, 0] : [1, 1, 0],
+      );
+    }
   });
+
+test("a full store does not excuse a timeout, but the OOM of another client", async () => {
+  await using run = await fullStore("hangs", "other");
+  const handler: JobHandler<unknown> = ({ payload }) =>
+    payload === "hangs" ? run.pass(200) : Promise.reject(new KvClientError("OOM", "another client"));
+  run.startWorker(handler, { backoff: [], timeout: 100, onInterrupted() {} });
+  await run.pass(3_000);
+  assert.match(String(await run.deadLetters()), /^"hangs"#1 [^#]*timeout of 100 ms$/);
+  assert.deepEqual([run.attempts.length, await run.owners()], [2, ["kvorum:refused"]]);
+});
+
+for (const [code, message, isRefusal] of [
+  ["CLUSTERDOWN", "n1 has no leader", true],
+  ["UNREACHABLE", "no node is reachable", true],
+  ["LOADING", "LOADING kvorum is loading the dataset in memory", true],
+  ["TRYAGAIN", "TRYAGAIN the reply of an application's script", false],
+  ["CLOSED", "the connection is closed", false],
+] as const)
+  test(`a timeout after ${code} uses ${isRefusal ? "no" : "an"} attempt if the store is available again`, async () => {
+    await using run = await VirtualJobs.start("a");
+    const error = new KvClientError("TIMEOUT", "", "no", { cause: new KvClientError(code, message) });
+    run.coordinator.isOwnError = (each) => each === error;
+    run.startWorker(() => run.attempts.length === 1 && Promise.reject(error), {
+      backoff: [],
+      onInterrupted() {},
+    });
+    await run.pass(3_000);
+    assert.deepEqual([run.attempts.length, (await run.deadLetters()).length], isRefusal ? [2, 0] : [1, 1]);
+  });
+
+test("a handler that has filled the client's queue uses its attempt", async () => {
+  await using run = await VirtualJobs.start("a");
+  run.faults.ZADD = [failWith("BUSY", "too many operations are pending")];
+  run.startWorker(() => Promise.reject(new KvClientError("BUSY", "full", "no", { command: "GET" })), {
+    backoff: [],
+  });
+  await run.pass(3_000);
+  assert.deepEqual([run.attempts.length, (await run.deadLetters()).length], [1, 1]);
+});
 
 test("the errors of another store, and timeouts that only the job has, use its attempts", async () => {
   await using run = await VirtualJobs.start("other", "slow");
@@ -129,7 +187,7 @@ test("the errors of another store, and timeouts that only the job has, use its a
   await run.pass(5_000);
   assert.deepEqual(
     [run.attempts.map((text) => text.split(" ")[0]).sort(), (await run.deadLetters()).length],
-    [["other#1", "other#2", "slow#1", "slow#1", "slow#2"], 2],
+    [["other#1", "other#2", "slow#1", "slow#2"], 2],
   );
 });
 

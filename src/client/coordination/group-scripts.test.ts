@@ -208,7 +208,7 @@ test("one call examines 1,000 entries, and each 4 KiB of a delayed payload count
   assert.deepEqual([group.claim({ wanted: 1 }), group.pending.length], ["[[], 400, 0]", 11]);
 });
 
-test("a long run of delayed jobs is bundled, and scheduled when the worker is idle or a job of it is due", () => {
+test("each job of a long run of delayed jobs has its own member of the schedule", () => {
   const group = new Group();
   const delay = (ms: number) => ["delay", group.store.now + ms];
   group
@@ -216,17 +216,11 @@ test("a long run of delayed jobs is bundled, and scheduled when the worker is id
     .add(1, ...delay(400))
     .add(200, ...delay(900))
     .add(3);
-  const bundles = () => group.store.reply("ZCOUNT", "schedule", 8e15, "+inf");
-  assert.deepEqual([group.claim({ wanted: 1 }), bundles()], ["[[[0-402, 1, p]], 0, 0]", 12]);
-  group.store.run("XDELEX", "jobs", "DELREF", "IDS", 1, "0-300");
+  assert.equal(group.claim({ wanted: 1 }), "[[[0-402, 1, p]], 0, 0]");
+  assert.equal(group.store.reply("ZCOUNT", "schedule", 0, group.store.now + 900), 401);
+  assert.equal(group.pending.filter((row) => row.endsWith(`${delayed} 0 0`)).length, 401);
   group.store.now += 400;
-  assert.deepEqual(
-    [group.claim({ wanted: 3 }), bundles()],
-    ["[[[0-403, 1, p], [0-404, 1, p], [0-201, 1, p]], 0, 0]", 11],
-  );
-  assert.deepEqual([group.claim(), bundles()], ["[[], 500, 0]", 0]);
-  assert.equal(group.store.reply("ZCARD", "schedule"), 399);
-  assert.equal(group.pending.filter((row) => / kvorum:delayed \d+ 0$/.test(row)).length, 399);
+  assert.equal(group.claim(), "[[[0-403, 1, p], [0-404, 1, p], [0-201, 1, p]], 500, 0]");
 });
 
 test("failJob schedules a retry or adds a dead letter, unless the attempt was taken over", () => {

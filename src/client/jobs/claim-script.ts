@@ -1,5 +1,6 @@
 import { Script } from "../api/script.ts";
 import { workerFunctions } from "../coordination/group-scripts.ts";
+import { unpacking } from "./bundles.ts";
 
 /** A job that has been assigned to a worker. `payload` is null if the entry lacks that field. */
 export type Delivery = readonly [id: string, attempt: number, payload: string | null];
@@ -41,13 +42,10 @@ local function takeOverFrom(owner)
 end`;
 
 /**
- * Scheduling a delayed job costs three times as much as reading it. So that a long run of them hardly holds up the jobs
- * after it, each batch first becomes one member of the schedule, a bundle: the JSON array of its due times and IDs.
- * Bundles are scheduled when the worker is idle, or when their first job is due. Their scores are that time plus
- * `bundleScore`, so workers of 0.4.0 never find them due.
+ * `scheduleAll` moves jobs that have not started to the schedule, and takes a list of alternating due times and IDs.
+ * `takeNew` delivers or schedules the entries that the worker has just read, and returns whether all were delayed.
  */
 const scheduling = `
-local bundleScore = 8e15
 local function scheduleAll(dueTimes)
   local dueById, words, members = {}, {}, {}
   for i = 2, #dueTimes, 2 do dueById[dueTimes[i]], words[i / 2] = dueTimes[i - 1], dueTimes[i] end
@@ -57,28 +55,17 @@ local function scheduleAll(dueTimes)
   end
   if #members > 0 then redis.call('ZADD', schedule, unpack(members)) end
 end
-local function scheduleBundles(scoreMax)
-  while budget > 0 do
-    local bundle = redis.call('ZRANGEBYSCORE', schedule, bundleScore, scoreMax, 'LIMIT', 0, 1)[1]
-    if not bundle or string.sub(bundle, 1, 1) ~= '[' then return end
-    scheduleAll(cjson.decode(bundle))
-    redis.call('ZREM', schedule, bundle)
-    budget = budget - ${readAheadMax}
-  end
-end
--- Returns whether all entries were delayed.
-local function takeNew(entries, owner)
-  local dueTimes, firstDue = {}, math.huge
+local function takeNew(entries)
+  local dueTimes = {}
   for _, entry in ipairs(entries) do
     local id, due = entry[1], dueTimeOf(entry)
     if due and due > now then
-      budget, firstDue = budget - costOf(entry), math.min(firstDue, due)
+      budget = budget - costOf(entry)
       dueTimes[#dueTimes + 1], dueTimes[#dueTimes + 2] = due, id
     elseif #jobs == wanted then assign(returned, id, 0)
-    else deliver(owner == me and entry or assign(me, id, 1), 1) end
+    else deliver(entry, 1) end
   end
-  if #dueTimes == 0 then return false end
-  if owner == me then scheduleAll(dueTimes) else redis.call('ZADD', schedule, bundleScore + math.min(firstDue, 1e13), cjson.encode(dueTimes)) end
+  if #dueTimes > 0 then scheduleAll(dueTimes) end
   return #dueTimes == 2 * #entries
 end`;
 
@@ -93,9 +80,10 @@ end`;
  */
 export const claimJobs: Script<
   [jobs: Delivery[], waitMs: number, hasOverdue: 0 | 1, hasRefused: 0 | 1, mayHaveFinished: 0 | 1]
-> = new Script(`${claiming}${scheduling}
+> = new Script(`${claiming}${scheduling}${unpacking}
 -- Fails with NOGROUP before XINFO can fail with another error.
 pendingOf(me, 1)
+unpackBundles()
 for _, consumer in ipairs(seeksOverdue and redis.call('XINFO', 'CONSUMERS', stream, group) or {}) do
   local name, count, idle = consumer[2], consumer[4], consumer[6]
   if count == 0 and idle > takeOver then removeIfEmpty(name)
@@ -103,7 +91,6 @@ for _, consumer in ipairs(seeksOverdue and redis.call('XINFO', 'CONSUMERS', stre
 end
 hasOverdue = hasOverdue or room() == 0
 for _, pending in ipairs(pendingOf(returned, room())) do claim(pending[1], pending[4]) end
-if room() > 0 then scheduleBundles(bundleScore + now) end
 for _, id in ipairs(redis.call('ZRANGEBYSCORE', schedule, '-inf', now, 'LIMIT', 0, room())) do
   local attempts = deliveriesOf(delayed, id)
   if attempts then claim(id, attempts) else budget = budget - 1 end
@@ -111,15 +98,13 @@ for _, id in ipairs(redis.call('ZRANGEBYSCORE', schedule, '-inf', now, 'LIMIT', 
 end
 local batch = 1
 while room() > 0 do
-  local owner = batch == ${readAheadMax} and delayed or me
-  local count = math.min(owner == me and math.max(room(), batch) or batch, budget)
-  local read = redis.call('XREADGROUP', 'GROUP', group, owner, 'COUNT', count, 'STREAMS', stream, '>')
+  local count = math.min(math.max(room(), batch), budget)
+  local read = redis.call('XREADGROUP', 'GROUP', group, me, 'COUNT', count, 'STREAMS', stream, '>')
   if not read or #read[1][2] == 0 then break end
-  batch = takeNew(read[1][2], owner) and math.min(2 * batch, readAhead) or 1
+  batch = takeNew(read[1][2]) and math.min(2 * batch, readAhead) or 1
 end
 local mayHaveFinished = (seeksOverdue or room() > 0)
   and (tonumber(redis.pcall('XLEN', stream)) or 0) > redis.call('XPENDING', stream, group)[1]
-if room() > 0 then scheduleBundles(bundleScore + 1e13) end
 local due = room() == 0 and now or redis.call('ZRANGE', schedule, 0, 0, 'WITHSCORES')[2] or math.huge
 local waitMs = math.min(math.max(due - now, 0), takeOver / 2)
 return { jobs, waitMs, hasOverdue and 1 or 0, #pendingOf(refused, 1), mayHaveFinished and 1 or 0 }`);

@@ -1,6 +1,8 @@
 // The Lua scripts that inspect and change a queue from outside its workers. ../coordination/group-scripts.ts describes
 // the state. The dashboard executes them too, so this file must not depend on Node.js.
 
+import { bundleScore } from "./bundles.ts";
+
 /** Functions for the entries of a queue, for all scripts of jobs. */
 export const entryFunctions = `
 local time = redis.call('TIME')
@@ -51,18 +53,37 @@ end`;
 
 /**
  * Counts a part of a group's jobs. The keys are the stream, the group's schedule and the dead-letter stream. The
- * arguments are the group, and after the first call the two cursors that the previous one has returned.
+ * arguments are the group, and after the first call the three cursors that the previous one has returned.
+ *
+ * The schedule tells how many delayed jobs are due, unless some of them are in a bundle (bundles.ts). `scanDelayed` then
+ * examines each one, before the cursor of the new jobs leaves the last ID that the group has received.
  */
 export const countSource: string = `${queueFunctions}
 local stream, schedule, deadLetters = KEYS[1], KEYS[2], KEYS[3]
-local group, newCursor, deadCursor = ARGV[1], ARGV[2] or '0-0', ARGV[3] or '0-0'
+local group, newCursor, deadCursor, delayedCursor = ARGV[1], ARGV[2] or '0-0', ARGV[3] or '0-0', ARGV[4] or ''
 local waiting, delayed, running, dead, waitingSince = 0, 0, 0, 0, now
 local function addWaiting(count, since) waiting, waitingSince = waiting + count, math.min(waitingSince, since) end
+local function addJob(due) if due > now then delayed = delayed + 1 else addWaiting(1, due) end end
+local function countDelayed(count)
+  local due = math.min(redis.call('ZCOUNT', schedule, '-inf', now), count)
+  delayed = count - due
+  if due > 0 then addWaiting(due, tonumber(redis.call('ZRANGE', schedule, 0, 0, 'WITHSCORES')[2])) end
+end
+local function scanDelayed(after)
+  local budget = 1000
+  for _, pending in ipairs(redis.call('XPENDING', stream, group, '(' .. after, newCursor, budget, 'kvorum:delayed')) do
+    local score = redis.call('ZSCORE', schedule, pending[1])
+    local entry = not score and entryOf(stream, pending[1])
+    local due = score or entry and dueTimeOf(entry)
+    if due then addJob(tonumber(due)) end
+    budget = budget - (entry and costOf(entry) or 1)
+    if budget <= 0 then return pending[1] end
+  end
+  return ''
+end
 local function countPending(owner, count)
   if owner == 'kvorum:delayed' then
-    local due = math.min(redis.call('ZCOUNT', schedule, '-inf', now), count)
-    delayed = count - due
-    if due > 0 then addWaiting(due, tonumber(redis.call('ZRANGE', schedule, 0, 0, 'WITHSCORES')[2])) end
+    if redis.call('ZCOUNT', schedule, ${bundleScore}, ${bundleScore} + now) > 0 then delayedCursor = '0-0' else countDelayed(count) end
   elseif string.sub(owner, 1, 7) == 'kvorum:' then
     addWaiting(count, now - redis.call('XPENDING', stream, group, '-', '+', 1, owner)[1][3])
   else running = running + count end
@@ -73,14 +94,17 @@ for _, each in ipairs(ARGV[2] and {} or groupsOf(stream)) do
     for _, owner in ipairs(redis.call('XPENDING', stream, group)[4] or {}) do countPending(owner[1], tonumber(owner[2])) end
   end
 end
-newCursor = scan(stream, newCursor, '+', 1000, function(entry)
-  local due = dueTimeOf(entry)
-  if due and due > now then delayed = delayed + 1 else addWaiting(1, due or timeOf(entry[1])) end
-end)
+if delayedCursor ~= '' then delayedCursor = scanDelayed(delayedCursor) end
+if delayedCursor == '' then
+  newCursor = scan(stream, newCursor, '+', 1000, function(entry)
+    local due = dueTimeOf(entry)
+    if due then addJob(due) else addWaiting(1, timeOf(entry[1])) end
+  end)
+end
 deadCursor = scan(deadLetters, deadCursor, '+', 1000, function(entry)
   if field(entry, 'group') == group then dead = dead + 1 end
 end)
-return { waiting, delayed, running, dead, now - waitingSince, newCursor, deadCursor }`;
+return { waiting, delayed, running, dead, now - waitingSince, newCursor, deadCursor, delayedCursor }`;
 
 /** The jobs of one consumer group, by state. */
 export interface JobCounts {
@@ -108,7 +132,7 @@ export async function countJobs(
   execute: (cursors: readonly string[]) => Promise<unknown>,
   callsMax: number = Number.POSITIVE_INFINITY,
 ): Promise<Census> {
-  type Part = readonly [number, number, number, number, ageMs: number, newCursor: string, deadCursor: string];
+  type Part = readonly [number, number, number, number, ageMs: number, ...cursors: string[]];
   const counts = { waiting: 0, delayed: 0, running: 0, dead: 0 };
   let [oldestMs, cursors] = [0, [] as readonly string[]];
   for (let call = 0; call < callsMax && (call === 0 || cursors.some(Boolean)); call++) {
@@ -132,12 +156,18 @@ export const cancelSource: string = `${queueFunctions}
 local stream, id = KEYS[1], ARGV[1]
 local entry = entryOf(stream, id)
 if not entry then return 0 end
-local groups = groupsOf(stream)
--- A worker may hold a job that is not due, but only to move it to the schedule.
-for _, group in ipairs((dueTimeOf(entry) or 0) <= now and groups or {}) do
+local groups, due = groupsOf(stream), dueTimeOf(entry) or 0
+local function hasStarted(group)
   local pending = redis.call('XPENDING', stream, group.name, id, id, 1)[1]
-  if pending and (pending[4] > 0 or pending[2] == 'kvorum:refused') then return 0 end
-  if not pending and not isAfter(id, group.lastId) then return 0 end
+  if not pending then return not isAfter(id, group.lastId) end
+  local owner, assignedAt, deliveries = pending[2], now - pending[3], pending[4]
+  -- A job in a bundle has a delivery, but was assigned before it was due.
+  if owner == 'kvorum:delayed' and assignedAt < due then return false end
+  return deliveries > 0 or owner == 'kvorum:refused'
+end
+-- A worker may hold a job that is not due, but only to move it to the schedule.
+for _, group in ipairs(due <= now and groups or {}) do
+  if hasStarted(group) then return 0 end
 end
 redis.call('XDELEX', stream, 'DELREF', 'IDS', 1, id)
 for _, group in ipairs(groups) do

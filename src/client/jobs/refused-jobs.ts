@@ -1,9 +1,12 @@
 import type { Key } from "../api/commands.ts";
+import type { OperationOptions } from "../api/runner.ts";
 import { type GroupMember, pollMs } from "../coordination/group-member.ts";
 import { resumeJobs, suspendJob } from "../coordination/group-scripts.ts";
 import { isRetryable, lacksSpace } from "../coordination/interruptions.ts";
 import type { Coordinator } from "../coordination/keys.ts";
-import type { KvClientError } from "../errors.ts";
+import { KvClientError } from "../errors.ts";
+import { definitionOf } from "../operations/definitions.ts";
+import { refusedByServer } from "../operations/outcome.ts";
 
 /** The longest wait of a job that keeps being refused. */
 const waitMsMax = 300_000;
@@ -33,23 +36,28 @@ export class RefusedJobs {
   }
 
   /**
-   * Resolves with the refusal or outage that has caused the error of a handler, and otherwise with undefined. The result is
-   * "unknown" if a request has failed in an available store: an outage may just have ended, or the request may always fail.
+   * Resolves with the refusal or outage that has caused the error of a handler, and otherwise with undefined. A timeout
+   * proves neither, because the handler may have chosen a short one. The worker must then observe the outage itself.
    */
-  async causeOf(error: unknown): Promise<KvClientError | "unknown" | undefined> {
+  async causeOf(error: unknown): Promise<KvClientError | undefined> {
     const cause = retryableCauseOf(error);
     if (cause === undefined) return undefined;
-    const isOwn = this.#client.isOwnError(cause);
-    if (isOwn && lacksSpace(cause)) return cause;
-    return (await this.#probe()) ?? (isOwn ? "unknown" : undefined);
+    if (this.#client.isOwnError(cause) && isRefusal(cause)) return cause;
+    let failure = await this.#probe({ timeout: pollMs });
+    // The probe may only be waiting for the handler's own request, so it gets the client's usual timeout.
+    if (failure !== undefined && !isRefusal(failure) && mayRunLong(cause)) failure = await this.#probe();
+    // A full store does not explain a timeout, and BUSY means that the handler has filled the client's queue.
+    const isUnrelated =
+      failure !== undefined && (lacksSpace(failure) ? !lacksSpace(cause) : failure.code === "BUSY");
+    return isUnrelated ? undefined : failure;
   }
 
-  async suspend(id: string, attempt: number, cause: KvClientError | undefined): Promise<void> {
+  async suspend(id: string, attempt: number, cause: KvClientError): Promise<void> {
     const member = this.#member;
     if (this.#hasResumed) this.#waitMs = Math.min(2 * this.#waitMs, waitMsMax);
     this.#hasResumed = false;
     this.inSuccession++;
-    if (cause !== undefined && !member.isStopped) member.interruptions.reportOutcome(this, cause);
+    if (!member.isStopped) member.interruptions.reportOutcome(this, cause);
     await member.retry(() => member.evaluate(suspendJob, this.#keys, [id, attempt]));
     this.exist = true;
   }
@@ -63,7 +71,7 @@ export class RefusedJobs {
   /** Makes up to `count` jobs available again, if the store accepts writes. */
   async resume(count: number): Promise<void> {
     if (this.#client.monotonicMs() < this.#nextProbeMs) return;
-    const refusal = await this.#probe();
+    const refusal = await this.#probe({ timeout: pollMs });
     if (refusal === undefined) {
       this.inSuccession = 0;
       const resumed = await this.#member.evaluate(resumeJobs, this.#keys, [count, this.#waitMs]);
@@ -76,12 +84,25 @@ export class RefusedJobs {
   }
 
   /** Sends a write that a full store refuses, but that changes nothing. Resolves with the refusal or outage, if any. */
-  #probe(): Promise<KvClientError | undefined> {
+  #probe(options?: OperationOptions): Promise<KvClientError | undefined> {
     const words = ["ZADD", this.#keys[0]!, "XX", 0, ""];
     return this.#client
-      .run({ kind: "write", words, convert: () => undefined }, { timeout: pollMs })
+      .run({ kind: "write", words, convert: () => undefined }, options)
       .catch((error: KvClientError) => (isRetryable(error) ? error : undefined));
   }
+}
+
+/** Whether the store has refused a request or its connection. The client retries both, so a timeout has them as its cause. */
+function isRefusal(error: KvClientError): boolean {
+  const { code, message } = error.cause instanceof KvClientError ? error.cause : error;
+  return (
+    lacksSpace(error) || code === "UNREACHABLE" || code === "CLUSTERDOWN" || refusedByServer.test(message)
+  );
+}
+
+/** Whether the failed request may be a script or a transaction, for which all other requests can wait several seconds. */
+function mayRunLong({ command }: KvClientError): boolean {
+  return command === undefined || command === "MULTI" || definitionOf([command])?.script !== undefined;
 }
 
 /** Returns the first error in a chain of `cause` properties that a full or unavailable store can cause. */

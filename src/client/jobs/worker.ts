@@ -245,8 +245,8 @@ export class Worker<T> {
     if (this.#running.delete(delivery)) this.#onVacancy?.();
   }
 
-  /** Calls the handler and stores the outcome. `isRepeated`: the previous call has failed for an unknown cause. */
-  async #attempt(delivery: Delivery, claim: Claim, isRepeated = false): Promise<void> {
+  /** Calls the handler and stores the outcome. */
+  async #attempt(delivery: Delivery, claim: Claim): Promise<void> {
     const [id, attempt, text] = delivery;
     const payload = payloadOf(text) as T | undefined;
     if (payload === undefined) return this.#fail(claim, attempt, undefined, [invalidPayload]);
@@ -292,15 +292,9 @@ export class Worker<T> {
         return void (await this.#member.release());
       }
       const cause = finishing === undefined ? await this.#refused.causeOf(error) : undefined;
-      const mayRepeat = cause === "unknown" && attempt === 1 && !isRepeated;
-      if (mayRepeat && !this.#member.isStopped && !claim.signal.aborted) {
-        this.#report(error, job);
-        return this.#attempt(delivery, claim, true);
-      }
-      const refusal = cause === "unknown" ? undefined : cause;
       const failing =
-        refusal !== undefined || mayRepeat
-          ? this.#refused.suspend(id, attempt, refusal).then(() => this.#member.claims.finish(claim))
+        cause !== undefined
+          ? this.#refused.suspend(id, attempt, cause).then(() => this.#member.claims.finish(claim))
           : this.#fail(
               claim,
               attempt,

@@ -47,7 +47,7 @@ const raisedByScript = / script: \S+, on \S+:\d+\.$/;
 export const sessionsFull: RegExp = /^BUSY (?:\d+ sessions are open|the replies of all sessions take)/;
 
 /** The texts with which kvorum and Redis refuse a command before it is executed. */
-const refusedByServer = new RegExp(
+export const refusedByServer: RegExp = new RegExp(
   [
     "^CLUSTERDOWN (?:.*(?:was not applied|nothing was read)|no leader is known|the disk of this node|The cluster is down)",
     "^NOREPLICAS (?:\\d+ voters |Not enough good)",
