@@ -1,15 +1,12 @@
 const onlySlices = "It decides when a long command yields, and is not added to any step count.";
 const onlyProposals = "It decides what a member proposes or accepts, not how an entry is applied.";
 const needsGrowthLimit = "It has no effect without KVORUM SCRIPTGROWTH, which version 8 lacks.";
-const unreleased = "Only engine version 11 reads it, which has no transcript before its release.";
 
 /** The weights and replay rules whose mutation changes no transcript, with their released values and the reason. */
 export const undetected: Readonly<Record<string, string>> = {
   "stepsPerShortElement = 400": onlySlices,
   "stepsPerRevokedKey = 8000": onlySlices,
   "stepsPerLegacyOperation = 20000": onlyProposals,
-  "stepsPerIdempotentId = 30000": unreleased,
-  "stepsPerContentField = 6000": unreleased,
 
   "collections = 4": "No code reads it: the commands have `since: 4`.",
   "history = 5": "The engine does not read it: the commands have `since: 5`.",

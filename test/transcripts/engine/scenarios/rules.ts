@@ -191,7 +191,46 @@ export const ruleScenarios: readonly Scenario[] = [
     entry KVORUM UNBLOCK GONE 1
     alone LRANGE list 0 -1`,
   ),
+  ...[
+    "RENAME q r ; DEL r",
+    "RENAME q r ; RENAMENX r s ; LREM s 1 a ; EXPIRE s 50",
+    "RENAME q r ; DEL q ; RENAME r q",
+    "RENAME q r ; SET r v",
+    "RENAME q r ; LTRIM r 1 0",
+    "RENAME q r ; PEXPIRE r 1",
+    "RENAME q r ; KVORUM EVICT ALLKEYS r",
+    "MOVE q 1 ; SWAPDB 0 1",
+    "MOVE q 1 ; SWAPDB 0 1 ; FLUSHDB ; SWAPDB 0 1",
+  ].map((changes) =>
+    scenario(
+      `guardedReturns after ${changes}`,
+      11,
+      `entry KVORUM WAIT n1 0 BLPOP q 0
+      entry RPUSH q a b c ; LPOP q
+      alone KVORUM TRACK q 0
+      entry ${changes}
+      alone KVORUM UNBLOCK GONE 1
+      alone KVORUM RETURN q 5 LEFT 4-0 b ; KVORUM RETURN q 5
+      alone LRANGE q 0 -1 ; TTL q ; EXISTS r ; LRANGE s 0 -1 ; TTL s`,
+    ),
+  ),
+  scenario(
+    "guardedReturns in a sorted set",
+    10,
+    `entry KVORUM WAIT n1 0 BZMPOP 0 1 q MIN COUNT 2 ; KVORUM WAIT n1 0 BZPOPMIN q 0
+    entry ZADD q 1 a 2 b 3 c 4 d ; RENAME q r ; ZREM r a
+    entry KVORUM UNBLOCK GONE 1
+    alone ZRANGE r 0 -1 ; UNLINK r
+    entry KVORUM UNBLOCK GONE 2
+    alone EXISTS q r`,
+  ),
   scenario("emptiedEntries", 10, "entry <<101:XADD s # f v ; >>XDEL s 2"),
   scenario("idempotentEntries", 10, "multi XADD s IDMP p i * f v"),
+  scenario(
+    "idempotentEntries that are repeated",
+    11,
+    `multi XADD s IDMPAUTO p * f v g w
+    multi XADD s IDMPAUTO p * g w f v`,
+  ),
   scenario("lastExistingEntry", 10, "multi XADD s 1 f v ; XADD s 2 f v ; XDEL s 2 ; XREAD STREAMS s +"),
 ];
