@@ -48,6 +48,8 @@ export const slowLists: Readonly<Record<string, readonly string[]>> = {
     "test/raft/storm.",
     "test/replica/",
     "test/transcripts/engine/replay.",
+    // Earlier releases
+    "test/releases/handover/short.",
     // The package, real processes and clients, and a browser
     "test/clients/failover.",
     "test/cluster/leader-death.",

@@ -1,0 +1,87 @@
+import { test } from "node:test";
+import { Prng } from "../../../sim/prng.ts";
+import { engineVersionMax, introducedIn } from "../../../src/engine/version.ts";
+import {
+  fifthRelease,
+  oldRelease,
+  releases,
+  requireRelease,
+  sixthRelease,
+} from "../../support/old-release.ts";
+import { SpawnedNode } from "../../support/server/spawned-node.ts";
+import { TemporaryFolder } from "../../support/temporary-folder.ts";
+import { clientOf } from "../clients.ts";
+import { JobWork } from "./job-work.ts";
+import { ConfigWork, ListWork, LockWork, StreamWork } from "./other-work.ts";
+import { downtimeMs, type Work } from "./work.ts";
+
+/** The commit of a release, or undefined for the working tree. */
+type Side = string | undefined;
+
+/** Declares a handover to and from each release that has job workers, for each of the seeds. */
+export function declareHandovers(seeds: readonly number[]): void {
+  const needsRelease = requireRelease(fifthRelease, "test/client has the tests of the current client");
+  for (const release of [fifthRelease, sixthRelease])
+    for (const seed of seeds) {
+      test(`${release} finishes the work of the working tree, seed ${seed}`, needsRelease, () =>
+        handOver(undefined, release, seed),
+      );
+      test(`the working tree finishes the work of ${release}, seed ${seed}`, needsRelease, () =>
+        handOver(release, undefined, seed),
+      );
+    }
+}
+
+/**
+ * The client and server of `from` do random work, and stop at a random step. Those of `to` then finish it on the same
+ * data. The client of the running side, and that of the working tree, observe it before and after.
+ */
+export async function handOver(from: Side, to: Side, seed: number): Promise<void> {
+  using folder = new TemporaryFolder();
+  const random = new Prng(seed);
+  const version = Math.min(engineVersionOf(from), engineVersionOf(to));
+  const jobs = new JobWork(random, version >= introducedIn.idempotentEntries);
+  const others = [ListWork, StreamWork, LockWork, ConfigWork].map((Kind) => new Kind(random));
+  const works: readonly Work[] = [jobs, ...others];
+
+  const observe = async (running: Side, node: SpawnedNode): Promise<void> => {
+    for (const side of new Set([running, undefined])) {
+      await using client = await clientOf(side, node.port);
+      for (const work of works) await work.observe(client);
+    }
+  };
+
+  const hold = version < engineVersionOf(from) ? ["--engine-version-max", String(version)] : [];
+  await using first = await start(from, 0, "--data", folder.path, ...hold);
+  const writer = await clientOf(from, first.port);
+  try {
+    for (const work of works) await work.step(writer);
+    for (let steps = 30 + random.below(60); steps > 0; steps--) {
+      await (random.chance(0.5) ? jobs : random.pick(others)).step(writer);
+      if (random.chance(0.02)) await writer.call("SAVE");
+    }
+    await observe(from, first);
+    await (random.chance(0.5) ? first.kill() : first.running.stop());
+  } finally {
+    writer.destroy();
+  }
+
+  for (const work of works) work.handOver?.();
+  await using second = await start(to, downtimeMs, "--data", folder.path);
+  await observe(to, second);
+  await using finisher = await clientOf(to, second.port);
+  for (const work of works) await work.finish(finisher);
+  await observe(to, second);
+}
+
+function engineVersionOf(side: Side): number {
+  return releases.find(({ commit }) => commit === side)?.engineVersion ?? engineVersionMax;
+}
+
+/** Starts a standalone node whose wall clock is `aheadMs` ahead. */
+function start(side: Side, aheadMs: number, ...options: readonly string[]): Promise<SpawnedNode> {
+  // kvorum recognizes a fake clock by the text of the function, and would use the real one instead.
+  const clock = `const { now } = Date; Date.now = Object.assign(() => now() + ${aheadMs}, { toString: () => String(now) })`;
+  const nodeOptions = ["--import", `data:text/javascript,${clock}`];
+  return SpawnedNode.startWith({ nodeOptions, ...(side && { program: oldRelease(side) }) }, ...options);
+}

@@ -1,0 +1,4 @@
+import { firstSeed } from "../../support/seed.ts";
+import { declareHandovers } from "./handover.ts";
+
+declareHandovers([firstSeed]);
