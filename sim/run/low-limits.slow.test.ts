@@ -25,7 +25,7 @@ const fixed: Readonly<Record<string, string>> = {
   "A measurement or share of the host's memory, disk or descriptors, which are not simulated": `
     filesKept connectionsKept clientBytes cacheWritesShare heapBytesMin stackBytesMin programBytesMax programStepBytes
     containerBufferShare containerRelayShare containerBytesSafe retentionDiskShare retentionSnapshotFactor
-    retentionFreeBytesMin retentionFillBytesPerSecond connectionsGuaranteed containerRefuseShare lowSpaceShare
+    retentionFreeBytesMin retentionFillBytesPerSecond retentionReleaseMs connectionsGuaranteed containerRefuseShare lowSpaceShare
     lowSpaceShareBytes lowSpaceBytesMin`,
   "The size of a write of zeros, whose result does not depend on it": "logZeroWriteBytes",
   "The valid range of a setting": "clientsBytesMin configBytesMax intendedVotersMax etcdRaisedOperationsMax",

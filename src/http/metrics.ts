@@ -307,7 +307,7 @@ function aboutDisk(text: MetricsText, server: ServerContext): void {
   const { diskSpace, diskDelayMs = 0 } = health?.readings ?? {};
   if (diskSpace !== undefined && Number.isFinite(diskSpace.availableBytes))
     text
-      .gauge("kvorum_disk_available_bytes", "Free space on the data volume, plus the retained log.", [
+      .gauge("kvorum_disk_available_bytes", "Free space on the data volume, plus its retained logs.", [
         diskSpace.availableBytes,
       ])
       .gauge("kvorum_disk_needed_bytes", "The available space below which it counts as low.", [

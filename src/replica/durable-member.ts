@@ -238,7 +238,7 @@ export class DurableMember implements Persistence, FailureHandler {
   async diskSpace(): Promise<DiskSpace> {
     const { engine, directory } = this.#parts;
     const { disk, path, retention } = directory;
-    const availableBytes = (await disk.freeBytes(path)) + retention.bytes;
+    const availableBytes = await retention.availableBytes();
     const shareBytes = limits.lowSpaceShare * ((await disk.totalBytes?.(path)) ?? 0);
     const neededBytes = Math.max(
       limits.lowSpaceBytesMin + 2 * engine.residentBytes,

@@ -265,7 +265,7 @@ export class MemberRunner implements SnapshotInstaller {
     await this.snapshotter.abort("a newer state came from the leader");
     const state = await this.#parts.loader.loadReceived(index);
     if (this.isCorrupt) {
-      await this.#parts.directory.retention.clear("their snapshots may contain corrupt data");
+      await this.#parts.directory.retention.clear();
       await this.guard.repair.finish(index);
     }
     this.#parts.logger.info(`loaded the leader's snapshot up to entry ${index}`);

@@ -1,12 +1,12 @@
 import { join } from "node:path";
 import { KvorumError } from "../base/errors.ts";
 import { filesOfNode, readIdentity } from "../log/directory/identity.ts";
+import { listShards, shardDirectory } from "../log/directory/shard-directories.ts";
 import { readSmallFile, replaceSmallFile } from "../log/directory/small-file.ts";
 import { listIfExists, removeIfExists } from "../log/file-helpers.ts";
 import { type Disk, DiskError } from "../platform/disk/disk.ts";
 import { homeShard } from "../protocol/shard-map.ts";
 import { eraseNode, resumeErasure, touch } from "./erase.ts";
-import { shardDirectory } from "./member-config.ts";
 
 /** In the data directory: the last known peer addresses of shard 0. */
 const machineFile = "machine.json";
@@ -36,10 +36,8 @@ export class MachineFiles {
   }
 
   /** Returns the shards other than 0 that have a directory. */
-  async shards(): Promise<number[]> {
-    const names = await listIfExists(this.#disk, this.#data);
-    const shards = names.flatMap((name) => /^shard-([1-9]\d*)$/.exec(name)?.[1] ?? []).map(Number);
-    return shards.sort((a, b) => a - b);
+  shards(): Promise<number[]> {
+    return listShards(this.#disk, this.#data);
   }
 
   /** Completes the erasures that a crash has interrupted. */

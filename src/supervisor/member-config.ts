@@ -1,5 +1,5 @@
-import { join } from "node:path";
 import { formatAddress, parseAddress } from "../base/address.ts";
+import { shardDirectory } from "../log/directory/shard-directories.ts";
 import { clusterClientPlanOf } from "../node/cluster-client-plan.ts";
 import type { NodeConfig } from "../node/node-config.ts";
 import type { Join } from "../peers/actions/machines.ts";
@@ -26,11 +26,6 @@ export const removedExitCodes = { keep: 3, erase: 4 } as const;
 /** The database for etcd clients in a cluster that is founded with several shards. They cannot use database 0. */
 const shardedEtcdDatabase = 1;
 
-/** Returns the data directory of a machine's member of a shard. */
-export function shardDirectory(data: string, shard: number): string {
-  return shard === homeShard ? data : join(data, `shard-${shard}`);
-}
-
 /** Derives the configuration of one member from that of its machine. */
 export function memberConfig(machine: NodeConfig, role: MemberRole): NodeConfig {
   const { shard, join: joining, seeds, containerBytes = machine.server.containerBytes } = role;
@@ -46,6 +41,7 @@ export function memberConfig(machine: NodeConfig, role: MemberRole): NodeConfig 
   return {
     ...config,
     place,
+    ...(machine.retention && { retention: { ...machine.retention, machineDirectory: machine.data } }),
     server: { ...config.server, ...(containerBytes !== undefined && { containerBytes }) },
   };
 }

@@ -1,7 +1,7 @@
 import { SimDisk } from "../../sim/disk/disk.ts";
 import { Prng } from "../../sim/prng.ts";
 import { type Identity, newIdentity, saveIdentity } from "../../src/log/directory/identity.ts";
-import { shardDirectory } from "../../src/supervisor/member-config.ts";
+import { shardDirectory } from "../../src/log/directory/shard-directories.ts";
 
 export const clusterId: string = "c".repeat(32);
 

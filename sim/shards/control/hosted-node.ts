@@ -1,10 +1,10 @@
 import type { Ownership } from "../../../src/engine/state/shard/ownership.ts";
 import type { Identity } from "../../../src/log/directory/identity.ts";
+import { shardDirectory } from "../../../src/log/directory/shard-directories.ts";
 import type { RunningNode } from "../../../src/node/node.ts";
 import type { DurableReplica } from "../../../src/replica/durable-replica.ts";
 import type { Member } from "../../../src/replica/member.ts";
 import { memberIdOf } from "../../../src/shards/control/reports.ts";
-import { shardDirectory } from "../../../src/supervisor/member-config.ts";
 import type { NodeView } from "../node.ts";
 import type { Host } from "./host.ts";
 import type { HostProcess } from "./host-process.ts";

@@ -234,8 +234,8 @@ export const storageLimits = {
   smallFileBytesMax: 65_536, // 64 KiB
 
   /**
-   * The default limit of the retained log, as a fraction of the space that would be free without it. The rest is a
-   * margin for other programs on a large disk. Members that share a disk reduce each other's limits.
+   * The default budget for the retained logs of all shards on a volume, as a fraction of the space that would be free
+   * without them. The rest is a margin for other programs on a large disk.
    */
   retentionDiskShare: 0.9,
   /** The default limit if the file system does not report its free space. */
@@ -246,6 +246,8 @@ export const storageLimits = {
   retentionFreeBytesMin: 268_435_456, // 256 MiB
   /** Retention checks the free space often enough for a writer of this speed, such as another member's snapshot. */
   retentionFillBytesPerSecond: 2_147_483_648, // 2 GiB
+  /** How long a member waits for other shards to release retained files. A running one checks every second. */
+  retentionReleaseMs: 5_000,
   /** The retained history expires in about this many steps, each of which needs a snapshot. */
   retentionSteps: 4,
   /** The log that compaction keeps for an unavailable archive, or twice the size of the data if that is more. */

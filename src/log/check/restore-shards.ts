@@ -1,8 +1,9 @@
-import { basename, join } from "node:path";
+import { basename } from "node:path";
 import { KvorumError } from "../../base/errors.ts";
 import { nodeIdPattern } from "../../base/node-id.ts";
 import type { DiskLock } from "../../platform/disk/disk.ts";
 import { newIdentity, saveIdentity } from "../directory/identity.ts";
+import { shardDirectory } from "../directory/shard-directories.ts";
 import type { SnapshotMeta } from "../snapshots/snapshot-file.ts";
 import { verifySnapshot } from "../snapshots/verify-snapshot.ts";
 import { type RestoreOptions, replaceWithBackup, requireEmptyDirectory } from "./restore.ts";
@@ -88,7 +89,7 @@ export async function verifySet(
 function memberOf({ directory, nodeId }: RestoreShardsOptions, backup: Backup): RestoredShard {
   const { shard } = ownershipOf(backup.meta);
   if (shard === 0) return { ...backup, directory, nodeId };
-  const member = { ...backup, directory: join(directory, `shard-${shard}`), nodeId: `${nodeId}.${shard}` };
+  const member = { ...backup, directory: shardDirectory(directory, shard), nodeId: `${nodeId}.${shard}` };
   if (nodeIdPattern.test(member.nodeId)) return member;
   throw new KvorumError(
     "ERR",

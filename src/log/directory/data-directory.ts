@@ -126,7 +126,7 @@ export class DataDirectory {
         directory,
       });
       if (given.retention !== undefined)
-        for (const user of [disk, logDisk]) user.onNoSpace(() => retention.clear("the disk is full"));
+        for (const user of [disk, logDisk]) user.onNoSpace(() => retention.freeSpace());
       const opened = await retryOnNoSpace(disk, directory, () =>
         openIdentity(disk, directory, parts.nodeId, parts.random, parts.cluster),
       );

@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { limits } from "../../base/limits.ts";
+import { reserveFor, retainedBytesMax } from "./budget.ts";
 import {
   type Base,
-  defaultBytesMax,
+  bytesOf,
   type History,
   planRetention,
   type RetainedFile,
@@ -58,10 +59,9 @@ test("the reported history starts at the snapshot that replaced the log", () => 
   assert.match(plan({}, { resetIndex: 50 }), /^from 50: s10 s50 s80 log1 /);
 });
 
-test("the snapshot before a mass deletion is kept, and sets the default limit", () => {
+test("the snapshot before a mass deletion is kept", () => {
   const flushed = files.map((file) => (file.name === "s40" ? { ...file, bytes: 5000 } : file));
   assert.match(plan({}, { files: flushed }), / s40 /);
-  assert.deepEqual([defaultBytesMax(files, 10_000), defaultBytesMax(flushed, 10_000)], [9000, 20_000]);
 });
 
 test("a disk that is sized by the production page keeps its hour under a steady load", () => {
@@ -89,11 +89,14 @@ test("a disk that is sized by the production page keeps its hour under a steady 
         }
         // A third snapshot is being written, and two segments are preallocated.
         const availableBytes = diskBytes - 3 * dataBytes - (wal.length + 2) * segmentBytes;
-        const reserveBytes = limits.retentionFreeBytesMin + 2 * dataBytes;
-        const bytesMax = Math.min(defaultBytesMax(retained, availableBytes), availableBytes - reserveBytes);
+        const bytesMax = retainedBytesMax(retained, 0, {
+          freeBytes: availableBytes - bytesOf(retained),
+          reserveBytes: reserveFor(dataBytes),
+          neighborBytes: [],
+        });
         const { kept, isTruncated } = planRetention(
           { files: retained, log: wal[0]!, snapshots, resetIndex: 0 },
-          { nowMs, windowMs: hourMs, bytesMax: Math.max(0, bytesMax), isShort: false },
+          { nowMs, windowMs: hourMs, bytesMax, isShort: false },
         );
         assert.equal(isTruncated, false, `${dataBytes} bytes of data, ${hourBytes} bytes per hour`);
         retained = retained.filter((file) => kept.includes(file));

@@ -124,15 +124,6 @@ export function planRetention(history: History, bounds: RetentionBounds): Retent
   return { kept: [], oldest: undefined, isTruncated: baseCount > 0 };
 }
 
-/** Returns the default byte limit. It does not depend on the current data, which a mistake may have deleted. */
-export function defaultBytesMax(files: readonly RetainedFile[], availableBytes: number): number {
-  const share = Number.isFinite(availableBytes)
-    ? availableBytes * limits.retentionDiskShare
-    : limits.retentionFallbackBytes;
-  const sizes = files.filter(({ kind }) => kind === "snapshot").map(({ bytes }) => bytes);
-  return Math.max(share, limits.retentionSnapshotFactor * Math.max(0, ...sizes));
-}
-
 export function bytesOf(files: readonly RetainedFile[]): number {
   return files.reduce((sum, { bytes }) => sum + bytes, 0);
 }

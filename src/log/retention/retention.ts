@@ -1,4 +1,5 @@
 import { basename, join } from "node:path";
+import { limits } from "../../base/limits.ts";
 import { type Disk, DiskError } from "../../platform/disk/disk.ts";
 import type { Trash } from "../../platform/disk/trash.ts";
 import type { Logger } from "../../platform/logger.ts";
@@ -6,7 +7,9 @@ import { readSmallFile, replaceSmallFile } from "../directory/small-file.ts";
 import { listIfExists, removeIfExists } from "../file-helpers.ts";
 import type { SnapshotMeta } from "../snapshots/snapshot-file.ts";
 import type { LogStart } from "../wal/wal.ts";
-import { type Base, bytesOf, defaultBytesMax, planRetention, type RetainedFile } from "./plan.ts";
+import { reserveFor, retainedBytesMax } from "./budget.ts";
+import { type Neighbor, Neighbors } from "./neighbors.ts";
+import { type Base, bytesOf, planRetention, type RetainedFile } from "./plan.ts";
 import { baseOf, describeFile, firstCommandMs, isRetainedName, retainedFolder } from "./retained-files.ts";
 
 export interface RetentionSettings {
@@ -14,6 +17,8 @@ export interface RetentionSettings {
   readonly windowMs: number;
   /** The size limit of the retained files; 0 derives it from the disk. */
   readonly bytesMax: number;
+  /** The data directory of the machine, whose shards share their volume; absent for a node without a supervisor. */
+  readonly machineDirectory?: string;
 }
 
 export interface RetentionParts {
@@ -29,9 +34,11 @@ export interface LiveState {
   readonly log: LogStart;
   readonly snapshots: readonly SnapshotMeta[];
   readonly nowMs: number;
-  /** The disk space that must stay free. */
-  readonly reserveBytes: number;
+  /** The size of the data in memory. */
+  readonly dataBytes: number;
 }
+
+type DeletionReason = "the disk is full" | "their snapshots may contain corrupt data";
 
 /** Preserves `LogStart.resetIndex` after the segment with the base record has left the log. */
 const resetFile = "reset.json";
@@ -39,7 +46,7 @@ const format = 1;
 
 /**
  * Keeps the segments and snapshots that compaction would delete, for point-in-time recovery. The member does not
- * depend on them, so no method rejects. Operations run one at a time, in the order of their calls.
+ * depend on them, so no operation on them rejects. Operations run one at a time, in the order of their calls.
  */
 export class Retention {
   /** The size of the retained files after the last `prune`. */
@@ -60,6 +67,12 @@ export class Retention {
   /** The headers that have been read, by file name. */
   #files = new Map<string, RetainedFile>();
   #mayHaveFiles = true;
+  readonly #neighbors: Neighbors;
+  #neighborsMayHaveFiles: boolean;
+  /** Since when the volume has had less than the minimum of free space; undefined if it has enough. */
+  #shortSinceMs: number | undefined;
+  /** The `freeSpace` in progress. Calls that run out of space together share it. */
+  #freeing: Promise<void> | undefined;
   /** Set while files cannot be pruned. No more are retained then, because nothing would limit their size. */
   #hasFailed = false;
   #savedResetIndex: number | undefined;
@@ -71,6 +84,8 @@ export class Retention {
     this.#settings = settings;
     this.#parts = parts;
     this.#folder = join(parts.directory, retainedFolder);
+    this.#neighbors = new Neighbors(parts.disk, parts.directory, settings.machineDirectory);
+    this.#neighborsMayHaveFiles = settings.machineDirectory !== undefined;
   }
 
   /** Whether recovery reaches back less far than configured, for another reason than the age of the directory. */
@@ -123,24 +138,41 @@ export class Retention {
     });
   }
 
-  /** Deletes all retained files and frees their space immediately. Returns undefined if there are none. */
-  clear(reason: "the disk is full" | "their snapshots may contain corrupt data"): Promise<void> | undefined {
-    if (!this.#mayHaveFiles) return undefined;
-    const { disk, trash, logger } = this.#parts;
-    return this.#enqueue(async () => {
-      try {
-        const names = await this.#list();
-        if (names.length === 0) return;
-        this.oldest = undefined;
-        this.bytes = 0;
-        this.#wasTruncated ||= reason === "the disk is full";
-        for (const name of names) await removeIfExists(disk, join(this.#folder, name));
-        await Promise.all([disk.syncDirectory(this.#folder), trash.flush()]);
-        logger.info(`log retention: deleted the retained files, because ${reason}`);
-      } finally {
-        this.#mayHaveFiles = false;
-      }
+  /** Returns the free space of the volume, plus the retained files of all shards on it. */
+  async availableBytes(): Promise<number> {
+    const { disk, directory } = this.#parts;
+    const neighbors = await this.#measureNeighbors();
+    return neighbors.reduce(
+      (sum, { retainedBytes }) => sum + retainedBytes,
+      this.bytes + (await disk.freeBytes(directory)),
+    );
+  }
+
+  /**
+   * Deletes the largest retained log on a full volume, even that of another shard, because the write cannot wait
+   * for its owner. Returns undefined if there is none.
+   */
+  freeSpace(): Promise<void> | undefined {
+    if (!this.#mayHaveFiles && !this.#neighborsMayHaveFiles) return undefined;
+    this.#freeing ??= this.#enqueue(async () => {
+      const [largest] = (await this.#measureNeighbors()).sort((a, b) => b.retainedBytes - a.retainedBytes);
+      // `bytes` is not known before the first pruning.
+      const ownBytes = largest && this.#mayHaveFiles ? await this.#neighbors.bytesIn(this.#folder) : 0;
+      if (largest === undefined || largest.retainedBytes <= ownBytes) return this.#clear("the disk is full");
+      await this.#deleteFiles(largest.folder, "the disk is full").catch((error: unknown) => {
+        this.#neighborsMayHaveFiles = false;
+        this.#report(error);
+        return this.#clear("the disk is full");
+      });
+    }).finally(() => {
+      this.#freeing = undefined;
     });
+    return this.#freeing;
+  }
+
+  /** Deletes all retained files of this member, after its data was found to be corrupt. */
+  clear(): Promise<void> {
+    return this.#enqueue(() => this.#clear("their snapshots may contain corrupt data"));
   }
 
   /** Resolves when all operations have ended. */
@@ -148,9 +180,12 @@ export class Retention {
     return this.#queue;
   }
 
-  async #prune({ log, snapshots, nowMs, reserveBytes }: LiveState): Promise<void> {
+  async #prune(live: LiveState): Promise<void> {
+    const { log, snapshots, nowMs } = live;
     const { disk, trash } = this.#parts;
-    const names = await this.#list();
+    const names = await this.#list(this.#folder);
+    // Another shard deletes these files when it finds the disk full.
+    this.#wasTruncated ||= names.filter((name) => this.#files.has(name)).length < this.#files.size;
     // The previous process may have died before it synced a move.
     if (this.#files.size === 0 && names.length > 0) await disk.syncDirectory(this.#folder);
     const files: RetainedFile[] = [];
@@ -164,7 +199,7 @@ export class Retention {
       {
         nowMs,
         windowMs: this.#settings.windowMs,
-        bytesMax: await this.#bytesMax(files, reserveBytes),
+        bytesMax: await this.#bytesMax(files, live),
         isShort: this.isShort(nowMs),
       },
     );
@@ -189,22 +224,55 @@ export class Retention {
     this.needsPruning = kept.length > 0;
   }
 
-  async #bytesMax(files: readonly RetainedFile[], reserveBytes: number): Promise<number> {
+  async #bytesMax(files: readonly RetainedFile[], { nowMs, dataBytes }: LiveState): Promise<number> {
     const { disk, trash, directory } = this.#parts;
+    const shortSinceMs = this.#shortSinceMs ?? nowMs;
+    this.#shortSinceMs = undefined;
     if (files.length === 0 || this.#settings.windowMs === 0) return 0;
+    const neighbors = await this.#measureNeighbors();
+    const reserveBytes = reserveFor(Math.max(dataBytes, ...neighbors.map((one) => one.snapshotBytes)));
     let freeBytes = await disk.freeBytes(directory);
     if (freeBytes < reserveBytes) {
       await trash.flush();
       freeBytes = await disk.freeBytes(directory);
     }
     this.freeBytes = freeBytes;
-    const availableBytes = freeBytes + bytesOf(files);
-    const bytesMax = this.#settings.bytesMax || defaultBytesMax(files, availableBytes);
-    return Math.max(0, Math.min(bytesMax, availableBytes - reserveBytes));
+    // Neighbors only estimate the reserve of this member, but running ones always restore the minimum.
+    if (freeBytes < limits.retentionFreeBytesMin) this.#shortSinceMs = shortSinceMs;
+    const areStopped = nowMs - (this.#shortSinceMs ?? nowMs) >= limits.retentionReleaseMs;
+    const neighborBytes = areStopped ? [] : neighbors.map((one) => one.retainedBytes);
+    return retainedBytesMax(files, this.#settings.bytesMax, { freeBytes, reserveBytes, neighborBytes });
   }
 
-  async #list(): Promise<string[]> {
-    return (await listIfExists(this.#parts.disk, this.#folder)).filter(isRetainedName).sort();
+  async #measureNeighbors(): Promise<Neighbor[]> {
+    const neighbors = await this.#neighbors.measure();
+    this.#neighborsMayHaveFiles = neighbors.some(({ retainedBytes }) => retainedBytes > 0);
+    return neighbors;
+  }
+
+  async #clear(reason: DeletionReason): Promise<void> {
+    try {
+      if ((await this.#list(this.#folder)).length === 0) return;
+      this.oldest = undefined;
+      this.#wasTruncated ||= reason === "the disk is full";
+      this.#files.clear();
+      await this.#deleteFiles(this.#folder, reason);
+    } finally {
+      this.bytes = 0;
+      this.#mayHaveFiles = false;
+    }
+  }
+
+  /** Deletes the retained files in a folder, and frees their space immediately. */
+  async #deleteFiles(folder: string, reason: DeletionReason): Promise<void> {
+    const { disk, trash, logger } = this.#parts;
+    for (const name of await this.#list(folder)) await removeIfExists(disk, join(folder, name));
+    await Promise.all([disk.syncDirectory(folder), trash.flush()]);
+    logger.info(`log retention: deleted the retained files in ${folder}, because ${reason}`);
+  }
+
+  async #list(folder: string): Promise<string[]> {
+    return (await listIfExists(this.#parts.disk, folder)).filter(isRetainedName).sort();
   }
 
   async #readResetIndex(): Promise<number> {

@@ -80,6 +80,10 @@ export class RetryingDisk implements Disk {
     return this.#disk.totalBytes;
   }
 
+  get volumeId(): Disk["volumeId"] {
+    return this.#disk.volumeId;
+  }
+
   freeBytes(directory: string): Promise<number> {
     return this.#retryPolicy.call(() => this.#disk.freeBytes(directory));
   }

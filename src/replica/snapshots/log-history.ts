@@ -2,6 +2,7 @@ import { limits } from "../../base/limits.ts";
 import type { Engine } from "../../engine/engine.ts";
 import type { DataDirectory } from "../../log/directory/data-directory.ts";
 import type { SkippedCommand } from "../../log/directory/skipped-commands.ts";
+import { reserveFor } from "../../log/retention/budget.ts";
 import type { Wal } from "../../log/wal/wal.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Entry, EntryId, LogIndex } from "../../raft/types.ts";
@@ -69,11 +70,11 @@ export class LogHistory {
   async compactableIndex(index: LogIndex): Promise<LogIndex> {
     if (this.archivedIndex >= index) return index;
     const { log, engine, directory } = this.#parts;
-    const freeBytes = await directory.disk.freeBytes(directory.path).catch(() => 0);
+    const availableBytes = await directory.retention.availableBytes().catch(() => 0);
     const heldBytes = log.bytesFreedBy(index) - log.bytesFreedBy(this.archivedIndex);
     const fits =
       heldBytes <= Math.max(limits.archiveBacklogBytes, 2 * engine.residentBytes) &&
-      freeBytes + directory.retention.bytes >= this.#reserveBytes;
+      availableBytes >= reserveFor(engine.residentBytes);
     return fits ? Math.min(index, this.archivedIndex) : index;
   }
 
@@ -83,7 +84,7 @@ export class LogHistory {
     const { log, clock, directory } = this.#parts;
     const { retention, snapshots } = directory;
     const state = `${log.firstIndex} ${snapshots.newest()?.index} ${snapshots.intact.length} ${retention.oldest === undefined && log.stableIndex}`;
-    // Other members and programs on the disk cannot delete these files when they need the space.
+    // Other programs on the disk cannot delete these files when they need the space.
     const intervalMs = Math.min(pruneMs, (1000 * retention.freeBytes) / limits.retentionFillBytesPerSecond);
     const isDue = retention.needsPruning && clock.monotonicMs() >= this.#prunedMs + intervalMs;
     if (state === this.#prunedState && !isDue) return;
@@ -93,19 +94,14 @@ export class LogHistory {
   }
 
   async prune(): Promise<void> {
-    const { log, directory } = this.#parts;
+    const { log, engine, directory } = this.#parts;
     this.#isPruning = true;
     await directory.retention.prune({
       log: log.start,
       snapshots: directory.snapshots.intact,
       nowMs: this.wallMs,
-      reserveBytes: this.#reserveBytes,
+      dataBytes: engine.residentBytes,
     });
     this.#isPruning = false;
-  }
-
-  /** Free space for the next snapshot, and for the log until then or the copy that a split makes. */
-  get #reserveBytes(): number {
-    return limits.retentionFreeBytesMin + 2 * this.#parts.engine.residentBytes;
   }
 }

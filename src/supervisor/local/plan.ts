@@ -3,12 +3,12 @@ import { type Address, formatAddress, parseAddress } from "../../base/address.ts
 import { KvorumError } from "../../base/errors.ts";
 import { nodeIdPattern } from "../../base/node-id.ts";
 import { type Identity, readIdentity } from "../../log/directory/identity.ts";
+import { shardDirectory } from "../../log/directory/shard-directories.ts";
 import { isCode, listIfExists } from "../../log/file-helpers.ts";
 import { decodeMemberMetadata, peerPortFor } from "../../peers/member-metadata.ts";
 import { systemDisk } from "../../platform/disk/disk-system.ts";
 import { homeShard } from "../../protocol/shard-map.ts";
 import { MachineFiles } from "../machine-files.ts";
-import { shardDirectory } from "../member-config.ts";
 
 /** A node that `kvorum cluster` will start. */
 export interface PlannedNode {
