@@ -189,6 +189,10 @@ const replayRules = {
   emptiedEntries: 11,
   /** XADD accepts IDMP and IDMPAUTO, and RESTORE keeps their idempotent IDs. */
   idempotentEntries: 11,
+
+  // Release 0.6.0
+  /** If a key is renamed or moved and then removed, popped elements are put back under its first name, unless that was deleted too. */
+  fallbackReturns: 12,
 } as const;
 
 /**

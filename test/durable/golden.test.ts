@@ -283,8 +283,11 @@ async function writeReturn(run: DurableRun, earlierTicket: string | undefined): 
   if (earlierTicket === undefined) {
     await client.call("RENAME", "returning", "returned");
     await client.call("LREM", "returned", "0", "3");
-  } else
+  } else {
     assert.equal(await client.call("KVORUM", "RETURN", "returning", ticket, "LEFT", "3-0", "3"), ":0\r\n");
+    await client.call("DEL", "returned");
+    assert.equal(await client.call("KVORUM", "RETURN", "returning", ticket, "LEFT", "4-0", "4"), ":1\r\n");
+  }
   // Records that are left would make the node log an entry as soon as it is opened.
   if (earlierTicket !== undefined) await client.call("KVORUM", "ADVANCE", String(2 * limits.returnRecordMs));
   return ticket;

@@ -45,6 +45,29 @@ for (const { members, workers, pusher } of placements) {
     }
   });
 
+  test(`a batch job that renames and deletes the queue loses no element, for ${where}`, async () => {
+    await using cluster = new ClusterRun(members);
+    const nodes = await startAtVersion(cluster, members, engineVersionMax);
+    const call = (line: string) => nodes[0]!.client().call(...line.split(" "));
+    const elements = [..."abcdefghij"];
+    for (const [wait, push, store] of [
+      ["BLPOP q 0", `RPUSH q ${elements.join(" ")}`, "SORT batch ALPHA STORE seen"],
+      ["BZMPOP 0 1 q MIN COUNT 2", `ZADD q 0 ${elements.join(" 0 ")}`, "ZUNIONSTORE seen 1 batch"],
+    ] as const) {
+      const writes = [push, "RENAME q batch", store, "EXPIRE batch 50", "DEL batch"];
+      await leaveDuring(
+        cluster,
+        workers.map((at) => nodes[at]!),
+        wait,
+        nodes[pusher]!,
+        writes,
+      );
+      const found = (await call("SORT q ALPHA")) + (await call("SORT seen ALPHA"));
+      assert.deepEqual(found.match(/[a-z]/g)?.sort(), elements, wait);
+      assert.equal(await call("TTL q"), ":-1\r\n", wait);
+    }
+  });
+
   test(`elements do not revive their key, for ${where}`, async () => {
     await using cluster = new ClusterRun(members);
     const nodes = await startAtVersion(cluster, members, engineVersionMax);

@@ -43,9 +43,18 @@ const deletions = [
   ["DEL Q"],
   ["UNLINK Q"],
   ["PEXPIRE Q 0"],
-  ["RENAME Q Q:new"],
+  ["RENAME Q Q:new", "DEL Q"],
+  ["RENAME Q Q:new", "DEL Q", "DEL Q:new"],
+  ["RENAME Q Q:new", "DEL Q:new", "UNLINK Q"],
   ["SET Q text", "GETDEL Q"],
   ["ZUNIONSTORE Q 1 Q:none"],
+];
+
+/** Writes after which the key must have a TTL if it exists. Elements return to it if it is renamed and then deleted. */
+const expiries = [
+  ["PEXPIRE Q 3600000"],
+  ["PEXPIRE Q 3600000"],
+  ["PEXPIRE Q 3600000", "RENAME Q Q:new", "PERSIST Q:new", "DEL Q:new"],
 ];
 
 /** The time after which a round ends without a result. */
@@ -127,7 +136,7 @@ export class ReturnedElementsClient {
     const isDeleted = random.chance(0.4);
     const writes = isDeleted
       ? random.pick([...deletions, clear, clear, ...(database === 0 ? [] : [["FLUSHDB"]])])
-      : ["PEXPIRE Q 3600000"];
+      : random.pick(expiries);
     const replies = await Promise.all([pushed, ...writes.map((line) => producer.send(wordsOf(line)))]);
     // After an error, a write may be applied later, or never.
     if (!replies.every((reply) => typeof reply === "number" || typeof reply === "string")) return;

@@ -371,6 +371,7 @@ const legacyArities: ReadonlyMap<string, Pick<Command, "arity"> & { readonly unt
     ["backup|begin", { arity: 2, until: "redis8Arguments" }],
     ["kvorum|join", { arity: -5, until: "redis8Arguments" }],
     ["json.merge", { arity: 4, until: "documentOptions" }],
+    ["kvorum|track", { arity: 4, until: "fallbackReturns" }],
   ]);
 
 /** The errors of Redis 7.0 for a denied command. */

@@ -1,11 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../sim/prng.ts";
+import { loadedCopy } from "../../../test/support/engine/snapshot-chunks.ts";
 import { WaitingClients } from "../../../test/support/engine/waiting-clients.ts";
 import { firstSeed } from "../../../test/support/seed.ts";
 import { testSize } from "../../../test/support/test-size.ts";
 import { lowerLimits } from "../../../test/support/with-limits.ts";
 import { limits } from "../../base/limits.ts";
+import { stateHash } from "../../engine/snapshot/state-hash.ts";
 import type { Waiter } from "../../engine/state/waiters/waiter.ts";
 import { engineVersionMax, introducedIn } from "../../engine/version.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
@@ -123,6 +125,8 @@ test("after the elements are put back, the data is as if no worker had been conn
       if (isRefused) continue;
       untouched.run(line);
       history.push(line);
+      // The next test covers elements that fall back to their first name.
+      if (untouched.run("EXISTS q") === "0") store.run("DEL q");
     }
     if (ids.length > 0) store.run(`KVORUM UNBLOCK GONE ${ids.join(" ")}`);
     store.finish();
@@ -134,6 +138,158 @@ test("after the elements are put back, the data is as if no worker had been conn
     assert.deepEqual(found, expected, `seed ${seed}: ${history.join(", ")}`);
     assert.equal(store.engine.returns.isTracking, false);
   }
+});
+
+/** Where absent elements belong, as a database and a key, and their TTL in seconds. Each name is undefined once it is deleted. */
+class Whereabouts {
+  name: string | undefined = "0 q";
+  ttl = -1;
+  firstName: string | undefined = "0 q";
+  firstTtl = -1;
+
+  move(from: string, to: string): void {
+    if (this.name === from) this.name = to;
+    if (this.name === this.firstName) this.firstTtl = this.ttl;
+  }
+
+  remove(name: string): void {
+    if (this.name !== name) return;
+    if (name === this.firstName) this.firstName = undefined;
+    [this.name, this.ttl] = [this.firstName, this.firstTtl];
+  }
+
+  delete(name: string): void {
+    if (this.firstName === name) this.firstName = undefined;
+    this.remove(name);
+  }
+
+  expire(name: string, ttl: number): void {
+    if (this.name === name) this.ttl = ttl;
+    if (this.firstName === name) this.firstTtl = ttl;
+  }
+}
+
+const queuesOfBatches = [
+  {
+    wait: "BLMPOP 0 1 q LEFT COUNT 2",
+    fill: "RPUSH q a b c",
+    push: "RPUSH K c",
+    read: "LRANGE K 0 -1",
+    clear: "LTRIM K 1 0",
+  },
+  {
+    wait: "BZMPOP 0 1 q MIN COUNT 2",
+    fill: "ZADD q 1 a 2 b 3 c",
+    push: "ZADD K 3 c",
+    read: "ZRANGE K 0 -1",
+    clear: "ZREMRANGEBYSCORE K -inf +inf",
+  },
+];
+const names = ["0 q", "0 r", "0 s", "1 q", "1 r", "1 s"];
+const rolledBack =
+  "EVAL redis.pcall('rename','q','r')redis.call('del','r','s')redis.call('del','q')while\ttrue\tdo\tend 0";
+
+test("elements follow their key, and return under its first name once it is removed", () => {
+  for (let seed = firstSeed; seed < firstSeed + testSize(400, 20_000); seed++) {
+    const random = new Prng(seed);
+    const { wait, fill, push, read, clear } = random.pick(queuesOfBatches);
+    const ending = random.pick(["sent", "undone", "confirmed"]);
+    const { engine, clients, run, inDatabase, commit } = start(ending === "sent" ? [wait] : []);
+    const history: string[] = [ending];
+    const runAt = (name: string, line: string): string =>
+      inDatabase(Number(name[0]), () => run(line.replace(/\bK\b/, name[2]!)));
+    const write = (name: string, line: string): string => {
+      history.push(`${line} at ${name}`);
+      return runAt(name, line);
+    };
+    if (ending !== "sent") clients.call("held", wait.split(" "));
+    for (const line of ["KVORUM SCRIPTTIME 1", fill]) run(line);
+    let isHeld = ending !== "sent";
+    const model = new Whereabouts();
+
+    /** Executes the next step of the return, and checks it. Returns false when the return is complete. */
+    const advance = (): boolean => {
+      const { name, ttl } = model;
+      const ownTtl = name === undefined ? -1 : Number(runAt(name, "TTL K"));
+      history.push("commit");
+      if (isHeld && ending === "undone") run(`KVORUM UNBLOCK GONE ${clients.idOf("held")}`);
+      else if (isHeld) clients.confirm("held");
+      const hasProgressed = isHeld || commit();
+      isHeld = false;
+      const holders = names.filter((each) => runAt(each, read).startsWith('["a", "b"'));
+      if (holders.length === 0 && hasProgressed) return true;
+      assert.deepEqual(
+        holders.map((each) => [each, Number(runAt(each, "TTL K"))]),
+        name === undefined ? [] : [[name, ownTtl > 0 ? ownTtl : ttl]],
+        `seed ${seed}: ${history.join(", ")}`,
+      );
+      return false;
+    };
+
+    const rename = (name: string): void => {
+      const to = random.pick(names.filter((each) => each[0] === name[0] && each !== name));
+      const reply = write(name, `${random.pick(["RENAME", "RENAMENX"])} K ${to[2]}`);
+      if (reply === "OK") model.remove(to);
+      if (reply === "OK" || reply === "1") model.move(name, to);
+    };
+    const inOtherDatabase = (name: string): string => `${1 - Number(name[0])} ${name[2]}`;
+    const moves = [
+      rename,
+      rename,
+      rename,
+      (name: string) =>
+        write(name, `MOVE K ${1 - Number(name[0])}`) === "1" && model.move(name, inOtherDatabase(name)),
+      (name: string) =>
+        write(name, "SWAPDB 0 1") && model.name && model.move(model.name, inOtherDatabase(model.name)),
+    ];
+    const removals = [
+      (name: string) => write(name, random.pick(["DEL K", "UNLINK K"])) && model.delete(name),
+      (name: string) => write(name, random.pick([clear, "SORT missing STORE K"])) && model.remove(name),
+      (name: string) => write(name, "SET K text") && write(name, "GETDEL K") && model.remove(name),
+      (name: string) =>
+        runAt(name, "EXISTS K") === "1" && write(name, "KVORUM EVICT ALLKEYS K") && model.remove(name),
+      (name: string) => {
+        write(name, "PEXPIRE K 1");
+        clients.engine.now += 2;
+        model.delete(name);
+      },
+      (name: string) => {
+        write(name, "FLUSHDB");
+        for (const each of names) if (each[0] === name[0]) model.delete(each);
+      },
+    ];
+    const others = [
+      (name: string) => write(name, push),
+      (name: string) => write(name, push),
+      (name: string) =>
+        write(name, `EXPIRE K ${50 + history.length}`) && model.expire(name, 49 + history.length),
+      (name: string) => write(name, "PERSIST K") && model.expire(name, -1),
+      (name: string) => assert.match(write(name, rolledBack), /^-/),
+      () => assert.equal(stateHash(loadedCopy(engine)), stateHash(engine)),
+    ];
+
+    let isAbsent = true;
+    for (let step = 0; step < 10 && isAbsent && model.name !== undefined; step++) {
+      const name = random.pick([model.name, model.name, "0 q", random.pick(names)]);
+      const isRenamed = model.name !== "0 q";
+      random.pick(random.pick([moves, others, isRenamed || random.chance(0.2) ? removals : moves]))(name);
+      if (random.chance(0.25)) isAbsent = advance();
+    }
+    while (isAbsent) isAbsent = advance();
+    while (commit());
+    engine.advance(engine.now + 2 * limits.returnRecordMs, 10);
+    assert.equal(engine.returns.isTracking, false);
+  }
+});
+
+test("a batch job that keeps renaming and deleting the queue does not delay the elements", () => {
+  const { run, commit } = start(["BLPOP q 0"]);
+  for (const line of ["RPUSH q a b", "RENAME q batch"]) run(line);
+  for (const line of ["DEL batch", "RPUSH q c", "RENAME q batch", "DEL batch"]) run(line);
+  commit();
+  for (const line of ["RPUSH q d", "RENAME q batch", "DEL batch"]) run(line);
+  commit();
+  assert.equal(run("LRANGE q 0 -1"), '["a"]');
 });
 
 for (const commits of [0, 1])
@@ -176,6 +332,23 @@ test("elements return after an outage in which the ticket has expired, and leave
     ['["a"]', 0, false],
   );
 });
+
+for (const commits of [0, 1])
+  for (const [before, after, key] of [
+    [[], ["RENAME q r", "DEL r"], "q"],
+    [["RENAME q r"], [], "r"],
+    [["RENAME q r"], ["RENAME r s", "DEL s"], "r"],
+  ] as const)
+    test(`an upgrade between [${before}] and [${after}], ${commits} commits after a pop, returns it to ${key}`, () => {
+      const { engine, run, commit, finish } = start(["BLPOP q 0"], introducedIn.guardedReturns);
+      run("RPUSH q a b");
+      if (commits > 0) commit();
+      for (const line of before) run(line);
+      engine.raiseVersion(introducedIn.fallbackReturns);
+      for (const line of after) run(line);
+      finish();
+      assert.equal(run(`LINDEX ${key} 0`), '"a"');
+    });
 
 const numbers = Array.from({ length: 210 }, (_, i) => i);
 

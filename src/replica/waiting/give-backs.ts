@@ -1,7 +1,7 @@
 import type { Engine } from "../../engine/engine.ts";
 import { databaseOf, keyBytesOf, type Place } from "../../engine/state/returns/place.ts";
 import { RemovalFilter } from "../../engine/state/returns/removal.ts";
-import type { Target } from "../../engine/state/returns/source-keys.ts";
+import { isSameRoute, type Target } from "../../engine/state/returns/source-keys.ts";
 import { isServed, placeAt, spanOf, type Waiter } from "../../engine/state/waiters/waiter.ts";
 import { deadlineOf } from "../../engine/storage/memory/record.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
@@ -102,7 +102,7 @@ export class GiveBacks {
     const origin = target.place;
     const elements = withoutDropped(popped.elements, new RemovalFilter(target.removals));
     const pop = { number: ++this.#lastNumber, revision, elements };
-    engine.returns.localSources.add(origin, pop.number, target.deadline);
+    engine.returns.localSources.add(pop.number, target);
     if (session === 0) this.#enqueue({ origin, end, pops: [pop], tickets: [] });
     else
       this.#track(target, prefix, (ticket) => {
@@ -113,8 +113,10 @@ export class GiveBacks {
 
   /** Gets a ticket, or undefined if that is refused. */
   #track(target: Target, prefix: readonly CallArgument[], done: (ticket: Ticket | undefined) => void): void {
-    const { place, deadline } = target;
-    this.#write([...prefix, "KVORUM", "TRACK", keyBytesOf(place), deadline], databaseOf(place), (reply) => {
+    const { place, deadline, fallback } = target;
+    const words = [...prefix, "KVORUM", "TRACK", keyBytesOf(place), deadline];
+    if (fallback !== undefined) words.push(Buffer.from(fallback.place, "latin1"), fallback.deadline);
+    this.#write(words, databaseOf(place), (reply) => {
       if (reply instanceof ReplyError && reply.code === "UNKNOWN_OUTCOME") this.#track(target, prefix, done);
       else done(typeof reply === "number" ? { number: reply, origin: place } : undefined);
     });
@@ -145,11 +147,9 @@ export class GiveBacks {
       const shared =
         returns.hasTicket(ticket.number) && returns.sources.targetOf(ticket.origin, ticket.number);
       if (!shared) continue;
-      // From here on, a ticket with the same key and expiry time changes with the local record.
+      // From here on, a ticket with the same route changes with the local record.
       const matches = (pop: LocalPop): boolean =>
-        targetOf(pop)!.place === shared.place &&
-        targetOf(pop)!.deadline === shared.deadline &&
-        (shared.removals.length === 0 || pop.revision < ticket.number);
+        isSameRoute(targetOf(pop)!, shared) && (shared.removals.length === 0 || pop.revision < ticket.number);
       if (!queue.pops.some(matches)) continue;
       const pops = take(queue, matches).map((pop) => {
         // Apply only the earlier removals here. The engine applies the later ones, which the ticket records.

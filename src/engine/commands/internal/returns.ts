@@ -3,8 +3,10 @@ import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { undoLaterPops } from "../../executor/holding.ts";
 import { keyRefusal } from "../../executor/slot-check.ts";
+import { databaseOf, nowhere } from "../../state/returns/place.ts";
+import type { Destination } from "../../state/returns/source-records.ts";
 import { scoreOf } from "../../state/waiters/reply-cursor.ts";
-import { spanOf } from "../../state/waiters/waiter.ts";
+import { placeAt, spanOf } from "../../state/waiters/waiter.ts";
 import type { Span } from "../../storage/trees/item.ts";
 import { insertReturned, type PoppedElement } from "../list/put-back.ts";
 import { syntaxError } from "../shared/errors.ts";
@@ -15,7 +17,7 @@ import { numberAt } from "./waits.ts";
 /**
  * Internal commands with which a member puts back elements whose reply it could not send (../../state/returns/README.md):
  *
- *     KVORUM TRACK key deadline                                      replies with a ticket for the key
+ *     KVORUM TRACK key deadline [place deadline]                     replies with a ticket for the key and its fallback
  *     KVORUM RETURN key ticket LEFT | RIGHT revision-index element …   puts list elements back, given in the order of their pops
  *     KVORUM RETURN key ticket SCORES score member …                 puts members of a sorted set back
  *     KVORUM RETURN key ticket                                       ends the ticket
@@ -32,15 +34,24 @@ const keyAt = 2;
 function track(x: Execution): void {
   const { state, args, out } = x;
   const deadline = Number(args.text(3));
-  if (!Number.isFinite(deadline)) {
+  const fallback = readFallback(x);
+  if (!Number.isFinite(deadline) || (args.count > 4 && fallback === undefined)) {
     out.error(syntaxError);
     return;
   }
   const ticket = state.context.revision;
-  state.returns.addTicket(x.db, spanOf(x, keyAt), ticket, deadline);
+  state.returns.addTicket(ticket, { place: placeAt(x, keyAt), deadline, fallback });
   // The ticket is the revision of this write.
   x.changed = true;
   out.integer(ticket);
+}
+
+/** Returns the fallback of KVORUM TRACK, or undefined if it is missing or invalid. */
+function readFallback({ state, args }: Execution): Destination | undefined {
+  if (args.count !== 6 || !state.rules.fallbackReturns) return undefined;
+  const [place, deadline] = [args.text(4), Number(args.text(5))];
+  const isPlace = place === nowhere || databaseOf(place) < state.settings.databases;
+  return isPlace && Number.isFinite(deadline) ? { place, deadline } : undefined;
 }
 
 function returnElements(x: Execution): void {

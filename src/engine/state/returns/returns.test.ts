@@ -42,6 +42,12 @@ for (const [lines, left] of [
   [["LPOP q", "ZUNIONSTORE q 1 missing"], "[]"],
   [["LPOP q", "EVAL redis.call('restore','q',0,redis.call('dump','other')) 0"], '["o"]'],
   [["LPOP q", "SWAPDB 0 0", "COPY q r"], '["a"]'],
+  [["RENAME q r", "RENAME other q", "DEL r"], '["a", "o"]'],
+  [["RENAME q r", "RPUSH q c", "RENAME q s", "DEL r s"], '["a"]'],
+  [["RENAME q r", "LREM r 0 a", "DEL r"], "[]"],
+  [["RENAME q r", "DEL r q"], "[]"],
+  [["RENAME q r", "DEL q r"], "[]"],
+  [["MOVE q 1", "FLUSHALL"], "[]"],
 ] as const)
   test(`after ${lines.join(", ")}, putting an element back leaves ${left}`, () => {
     const { run, block } = start();
@@ -58,6 +64,50 @@ test("a moved element stays in the destination if it was removed from the source
   first();
   second();
   assert.deepEqual([run("LRANGE r 0 -1"), run("LRANGE to 0 -1")], ['["b", "c"]', '["a"]']);
+});
+
+test("an element is dropped if the first name of its deleted key has another type", () => {
+  const { run, block } = start();
+  const leave = block("BLPOP q 0");
+  const ticket = run("KVORUM TRACK q 0");
+  for (const line of ["RPUSH q a b", "RENAME q r", "EXPIRE q 5", "SADD q member", "DEL r"]) run(line);
+  leave();
+  run(`KVORUM RETURN q ${ticket} LEFT 1-0 z`);
+  assert.deepEqual([run("SMEMBERS q"), run("TTL q"), run("EXISTS r")], ['["member"]', "-1", "0"]);
+});
+
+test("the elements of several batches return in order, and a moved one leaves its destination", () => {
+  const { run, block } = start();
+  const leaves = [block("BLPOP q 0"), block("BLMOVE q to LEFT LEFT 0")];
+  for (const line of ["RPUSH q a b c", "RENAME q r"]) run(line);
+  leaves.push(block("BLPOP q 0"));
+  for (const line of ["RPUSH q d e", "RENAME q s", "DEL s", "RPUSH q f", "DEL r"]) run(line);
+  for (const leave of leaves) leave();
+  assert.deepEqual([run("LRANGE q 0 -1"), run("EXISTS to")], ['["a", "b", "d", "f"]', "0"]);
+});
+
+for (const [before, after, left] of [
+  ["EXPIRE r 5", "DEL r", '["a"]'],
+  ["DEL q", "DEL r", "[]"],
+  ["EXPIRE q 5", "DEL q r", "[]"],
+] as const)
+  test(`a snapshot between ${before} and ${after} contains the first name of r`, () => {
+    const { engine, run, block } = start();
+    block("BLPOP q 0");
+    for (const line of ["RPUSH q a b", "RENAME q r", before]) run(line);
+    const copy = new WaitingClients(loadedCopy(engine)).engine;
+    for (const line of [after, "KVORUM UNBLOCK GONE 1"]) {
+      assert.equal(copy.run(...line.split(" ")), run(line));
+      assert.equal(stateHash(copy.engine), stateHash(engine));
+    }
+    assert.equal(copy.run("LRANGE", "q", 0, -1), left);
+  });
+
+test("a ticket is refused for an invalid fallback", () => {
+  const { engine, run } = start();
+  for (const fallback of ["\0q", "\0q soon", "\x7fq 0", "\0q 0 0"])
+    assert.match(run(`KVORUM TRACK r 0 ${fallback}`), /ERR syntax/);
+  assert.equal(engine.returns.isTracking, false);
 });
 
 test("a snapshot contains where a key has moved, and what was removed from it", () => {
@@ -202,7 +252,7 @@ test("a ticket and the order of returned elements are part of a snapshot", () =>
 test("a pop that only this member tracks causes no write to the replicated tables", () => {
   const { engine } = start();
   const key = new Span().set(Buffer.from("q"), 0, 1);
-  engine.returns.localSources.add(placeOf(0, key), 1, 0);
+  engine.returns.localSources.add(1, { place: placeOf(0, key), deadline: 0 });
   engine.context.isUndoable = true;
   engine.returns.deleted(0, key);
   assert.deepEqual([engine.returns.isTracking, engine.tables.undo()], [false, false]);

@@ -4,9 +4,9 @@ import type { EngineRules } from "../../version.ts";
 import { RowKey } from "../tables/row-key.ts";
 import { type Tables, tables } from "../tables/tables.ts";
 import { ExpiringRows } from "./expiring-rows.ts";
-import { databaseOf, inDatabase, nowhere, type Place, placeOf } from "./place.ts";
+import { databaseOf, inDatabase, type Place, placeOf } from "./place.ts";
 import { ReturnedElements } from "./returned-elements.ts";
-import { SourceKeys } from "./source-keys.ts";
+import { type Route, SourceKeys } from "./source-keys.ts";
 import { SourceRecords } from "./source-records.ts";
 import { readSources, saveSource } from "./source-rows.ts";
 
@@ -44,15 +44,16 @@ export class Returns {
 
   /** Records the pop of a command whose reply is held. */
   addHeld(origin: Place, revision: number, deadline: number): void {
-    this.sources.add(origin, revision, deadline, this.#parts.rules.guardedReturns ? undefined : 1);
+    this.sources.add(revision, { place: origin, deadline }, this.#parts.rules.guardedReturns ? undefined : 1);
   }
 
   // Tickets
 
-  /** Tracks a key as if it had this expiry time and was popped from at revision `ticket`. */
-  addTicket(db: number, key: Span, ticket: number, deadline: number): void {
-    this.#tickets.set([ticket], value.clear().byte(db).rest(key.bytes, key.from, key.to));
-    this.sources.add(placeOf(db, key), ticket, deadline);
+  /** Tracks a key as if it was popped from at revision `ticket`. */
+  addTicket(ticket: number, route: Route): void {
+    const place = Buffer.from(route.place, "latin1");
+    this.#tickets.set([ticket], value.clear().rest(place, 0, place.length));
+    this.sources.add(ticket, route);
   }
 
   hasTicket(ticket: number): boolean {
@@ -85,29 +86,29 @@ export class Returns {
 
   /** Called for each key of DEL or UNLINK, even a missing one. */
   deleted(db: number, key: Span): void {
-    this.#move(placeOf(db, key), nowhere);
+    const name = placeOf(db, key);
+    for (const sources of this.#both) sources.delete((place) => place === name, name);
   }
 
   /** Called when a key is overwritten or cleared, or removed for another reason than that its last element was removed. */
   discarded(db: number, key: Span): void {
-    if (this.#parts.rules.guardedReturns) this.deleted(db, key);
+    if (!this.#parts.rules.guardedReturns) return;
+    const name = placeOf(db, key);
+    for (const sources of this.#both) sources.discard((place) => place === name, name);
   }
 
   /** Called by RENAME and MOVE, after they have written the destination and before they remove the source. */
   moved(from: Place, to: Place): void {
-    if (this.#parts.rules.guardedReturns) this.#move(from, to);
+    this.#move((place) => (place === from ? to : place), from);
   }
 
   flushed(db: number): void {
-    for (const sources of this.#both)
-      sources.changePlaces((place) => (databaseOf(place) === db ? nowhere : place));
+    for (const sources of this.#both) sources.delete((place) => databaseOf(place) === db);
   }
 
   swapped(first: number, second: number): void {
-    if (!this.#parts.rules.guardedReturns) return;
     const swap = (db: number): number => (db === first ? second : db === second ? first : db);
-    for (const sources of this.#both)
-      sources.changePlaces((place) => inDatabase(place, swap(databaseOf(place))));
+    this.#move((place) => inDatabase(place, swap(databaseOf(place))));
   }
 
   /** Called by LREM and ZREM, even for a missing key. `most` is as in `Removal`, and `isFound` means that the key had the element. */
@@ -128,8 +129,9 @@ export class Returns {
     for (const sources of this.#both) sources.changeDeadline(placeOf(db, key), change);
   }
 
-  #move(from: Place, to: Place): void {
-    for (const sources of this.#both) sources.changePlaces((place) => (place === from ? to : place), from);
+  #move(change: (place: Place) => Place, key?: Place): void {
+    const { guardedReturns, fallbackReturns } = this.#parts.rules;
+    if (guardedReturns) for (const sources of this.#both) sources.move(change, fallbackReturns, key);
   }
 
   // Transactions and snapshots

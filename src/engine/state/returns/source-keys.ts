@@ -2,13 +2,26 @@ import { limits } from "../../../base/limits.ts";
 import { type ApplyContext, hasExpired } from "../../storage/keys/apply-context.ts";
 import { nowhere, type Place } from "./place.ts";
 import type { Removal, RemovalFilter } from "./removal.ts";
-import type { PopRange, RangeRemoval, SourceRecord, SourceRecords } from "./source-records.ts";
+import {
+  type Destination,
+  isSameDestination,
+  type PopRange,
+  type RangeRemoval,
+  type SourceRecord,
+  type SourceRecords,
+} from "./source-records.ts";
+
+/** Where the elements of a pop are put back, and where they go instead if that key is removed. */
+export interface Route extends Destination {
+  readonly fallback?: Destination | undefined;
+}
+
+export function isSameRoute(one: Route, other: Route): boolean {
+  return isSameDestination(one, other) && isSameDestination(one.fallback, other.fallback);
+}
 
 /** Where and how the elements of a pop are put back. */
-export interface Target {
-  readonly place: Place;
-  /** The expiry time that the key would have if it still held the elements; 0 for none. */
-  readonly deadline: number;
+export interface Target extends Route {
   /** The commands that would have removed some of the elements, in their order. */
   readonly removals: readonly Removal[];
 }
@@ -33,20 +46,21 @@ export class SourceKeys {
     this.#context = context;
   }
 
-  /** Records a pop from a key that had this expiry time. Before `introducedIn.guardedReturns`, `limit` is 1. */
-  add(origin: Place, pop: number, deadline: number, limit: number = rangesMax): void {
-    const record = this.records.get(origin);
+  /** Records a pop, whose origin is the place of the route. Before `introducedIn.guardedReturns`, `limit` is 1. */
+  add(pop: number, { place: origin, deadline, fallback }: Route, limit: number = rangesMax): void {
+    const record = this.#recordOf(origin);
     const ranges = [...record.ranges];
     while (ranges.length > 0 && !this.#isLive(ranges[0]!)) ranges.shift();
     const last = ranges.at(-1);
     const isOpen =
       last !== undefined &&
       last.place === undefined &&
+      isSameDestination(last.fallback, fallback) &&
       this.#isLive(last) &&
       !record.removals.some((removal) => covers(removal, last));
     if (isOpen && (last.deadline === deadline || ranges.length >= limit))
       ranges[ranges.length - 1] = { ...last, pops: last.pops + 1, deadline: deadline || last.deadline };
-    else ranges.push({ since: pop, pops: 1, deadline });
+    else ranges.push({ since: pop, pops: 1, deadline, fallback });
     this.records.set(origin, withRanges(record, ranges));
   }
 
@@ -62,58 +76,73 @@ export class SourceKeys {
 
   /** Returns undefined if the key was deleted or has expired since the pop. */
   targetOf(origin: Place, pop: number): Target | undefined {
-    const { ranges, removals } = this.records.get(origin);
+    const { ranges, removals } = this.#recordOf(origin);
     const range = ranges.findLast(({ since }) => since <= pop);
     if (range === undefined || !this.#isLive(range)) return undefined;
-    return {
-      place: range.place ?? origin,
-      deadline: range.deadline,
-      removals: removals.filter((each) => covers(each, range)),
-    };
+    return { ...routeOf(range, origin), removals: removals.filter((each) => covers(each, range)) };
   }
 
   /** The number of pops whose elements would be put back into a key. */
   countAt(key: Place): number {
     let count = 0;
     for (const origin of this.records.origins(key))
-      for (const { place = origin, pops } of this.records.get(origin).ranges)
-        if (place === key) count += pops;
+      for (const { place = origin, pops } of this.#recordOf(origin).ranges) if (place === key) count += pops;
     return count;
   }
 
   /** Applies a command such as EXPIRE. `change` maps the old expiry time to the new one. */
   changeDeadline(key: Place, change: (deadline: number) => number): void {
+    const deadlineOf = (old: Destination): number =>
+      old.place === key && this.#isLive(old) ? change(old.deadline) : old.deadline;
     for (const origin of this.records.origins(key)) {
-      const { ranges, removals } = this.records.get(origin);
+      const { ranges, removals } = this.#recordOf(origin);
       const changed: PopRange[] = [];
       for (const range of ranges) {
-        const isAffected = (range.place ?? origin) === key && this.#isLive(range);
-        const deadline = isAffected ? change(range.deadline) : range.deadline;
+        const old = routeOf(range, origin);
+        const fallback = old.fallback && { ...old.fallback, deadline: deadlineOf(old.fallback) };
+        const route = { ...old, deadline: deadlineOf(old), fallback };
         const last = changed.at(-1);
-        if (last?.deadline === deadline && last.place === range.place && removals.length === 0)
+        if (last !== undefined && isSameRoute(routeOf(last, origin), route) && removals.length === 0)
           changed[changed.length - 1] = { ...last, pops: last.pops + range.pops };
-        else changed.push({ ...range, deadline });
+        else changed.push(withRoute(range, origin, route));
       }
       this.records.set(origin, { ranges: changed, removals });
     }
   }
 
-  /** Applies a command that deletes or moves keys. `change` maps each place to the new one, and affects at most `key` if that is given. */
-  changePlaces(change: (place: Place) => Place, key?: Place): void {
-    for (const origin of this.records.origins(key)) {
-      const record = this.records.get(origin);
-      const moved = withPlaces(record, origin, change);
-      if (moved === record) continue;
-      const fits = sum(moved.ranges, ({ place = "" }) => bytesPerRange + place.length) <= movedBytesMax;
-      const stay = (place: Place): Place => (change(place) === place ? place : nowhere);
-      this.records.set(origin, fits ? moved : withPlaces(record, origin, stay));
-    }
+  /**
+   * Applies a command that renames or moves keys. `change` maps each place to the new one, and affects at most `key` if that
+   * is given. Before `introducedIn.fallbackReturns`, `setsFallback` is false.
+   */
+  move(change: (place: Place) => Place, setsFallback: boolean, key?: Place): void {
+    this.#reroute((route) => {
+      const { deadline, fallback = setsFallback ? { place: route.place, deadline } : undefined } = route;
+      const place = change(route.place);
+      return { place, deadline, fallback: fallback?.place === place ? undefined : fallback };
+    }, key);
+  }
+
+  /** Applies the removal of the matching keys, of which `key` is the only one if it is given. */
+  discard(matches: (place: Place) => boolean, key?: Place): void {
+    this.#reroute((route) => (matches(route.place) ? (route.fallback ?? dropped(route)) : route), key);
+  }
+
+  /** Like `discard`, but no pop falls back to the matching names afterward either. */
+  delete(matches: (place: Place) => boolean, key?: Place): void {
+    this.#reroute(
+      (route) =>
+        route.fallback && matches(route.fallback.place)
+          ? { ...route, fallback: dropped(route.fallback) }
+          : route,
+      key,
+    );
+    this.discard(matches, key);
   }
 
   /** Applies LREM or ZREM. A removal that probably matches no popped element has a lower `share` of the limits. */
   addRemoval(key: Place, removal: Removal, share: number): void {
     for (const origin of this.records.origins(key)) {
-      const { ranges, removals } = this.records.get(origin);
+      const { ranges, removals } = this.#recordOf(origin);
       if (removals.length >= share * limits.poppedRemovalsMax) continue;
       if (sum([...removals, removal], ({ element }) => element.length) > share * limits.poppedRemovalBytesMax)
         continue;
@@ -142,7 +171,28 @@ export class SourceKeys {
     if (ranges.length > 0) this.records.set(origin, { ranges, removals: left });
   }
 
-  #isLive({ deadline, place }: PopRange): boolean {
+  /** Applies `change` to the routes of all pops. It affects at most those with the place or fallback `key`, if that is given. */
+  #reroute(change: (route: Route) => Route, key: Place | undefined): void {
+    for (const origin of this.records.origins(key)) {
+      const record = this.#recordOf(origin);
+      const changed = withRoutes(record, origin, change);
+      if (changed === record) continue;
+      const stay = (route: Route): Route => (isSameRoute(change(route), route) ? route : dropped(route));
+      const fits = sum(changed.ranges, bytesOf) <= movedBytesMax;
+      this.records.set(origin, fits ? changed : withRoutes(record, origin, stay));
+    }
+  }
+
+  /** Returns a record in which the pops whose renamed key has expired have fallen back. No command needs to report that. */
+  #recordOf(origin: Place): SourceRecord {
+    const record = this.records.get(origin);
+    const isDue = ({ deadline, fallback }: PopRange | Route): boolean =>
+      fallback !== undefined && hasExpired(this.#context, deadline);
+    if (!record.ranges.some(isDue)) return record;
+    return withRoutes(record, origin, (route) => (isDue(route) ? route.fallback! : route));
+  }
+
+  #isLive({ deadline, place }: PopRange | Destination): boolean {
     return place !== nowhere && !hasExpired(this.#context, deadline);
   }
 }
@@ -162,17 +212,34 @@ function withRanges({ removals }: SourceRecord, ranges: readonly PopRange[]): So
   return { ranges, removals: removals.filter(applies) };
 }
 
-/** Moves the ranges of a record. A deleted range stays only to mark the end of an earlier one. */
-function withPlaces(record: SourceRecord, origin: Place, change: (place: Place) => Place): SourceRecord {
-  const ranges = record.ranges.map((range): PopRange => {
-    const { place: before = origin, ...rest } = range;
-    const place = before === nowhere ? nowhere : change(before);
-    if (place === before) return range;
-    return place === origin ? rest : { ...rest, place };
+function routeOf({ place, deadline, fallback }: PopRange, origin: Place): Route {
+  return { place: place ?? origin, deadline, fallback };
+}
+
+/** The order of the properties is fixed, because it is part of the record's row and so of the state hash. */
+function withRoute({ since, pops }: PopRange, origin: Place, { place, deadline, fallback }: Route): PopRange {
+  return { since, pops, deadline, place: place === origin ? undefined : place, fallback };
+}
+
+function dropped({ deadline }: Destination): Destination {
+  return { place: nowhere, deadline };
+}
+
+/** Changes the routes of a record's ranges. A deleted range stays only to mark the end of an earlier one. */
+function withRoutes(record: SourceRecord, origin: Place, change: (route: Route) => Route): SourceRecord {
+  const ranges = record.ranges.map((range) => {
+    const before = routeOf(range, origin);
+    const route = before.place === nowhere ? before : change(before);
+    return isSameRoute(route, before) ? range : withRoute(range, origin, route);
   });
   if (ranges.every((range, i) => range === record.ranges[i])) return record;
   while (ranges[0]?.place === nowhere) ranges.shift();
   return withRanges(record, ranges);
+}
+
+/** The approximate size of a range in a row. */
+function bytesOf({ place = "", fallback }: PopRange): number {
+  return bytesPerRange + place.length + (fallback?.place.length ?? 0);
 }
 
 function sum<Item>(items: readonly Item[], sizeOf: (item: Item) => number): number {

@@ -2,6 +2,17 @@ import type { ApplyContext } from "../../storage/keys/apply-context.ts";
 import { nowhere, type Place } from "./place.ts";
 import type { Removal } from "./removal.ts";
 
+/** A key into which elements can be put back. */
+export interface Destination {
+  readonly place: Place;
+  /** The expiry time that the key would have if it still held the elements; 0 for none. */
+  readonly deadline: number;
+}
+
+export function isSameDestination(one: Destination | undefined, other: Destination | undefined): boolean {
+  return one?.place === other?.place && one?.deadline === other?.deadline;
+}
+
 /** Consecutive pops from one key, whose elements would be put back in the same way. */
 export interface PopRange {
   /** The number of the first pop. The range ends where the next one begins. */
@@ -11,7 +22,9 @@ export interface PopRange {
   /** The expiry time (storage/keys/deadline.ts) that the key would have if it still held the elements; 0 for none. */
   readonly deadline: number;
   /** Where the key is now, if it was renamed, moved or deleted. */
-  readonly place?: Place;
+  readonly place?: Place | undefined;
+  /** The first name of a key that was renamed or moved, which takes its place if it is removed. Its place is `nowhere` once that name was deleted. */
+  readonly fallback?: Destination | undefined;
 }
 
 /** A removal that applies to the ranges whose `since` is between `first` and `last`. */
@@ -28,7 +41,18 @@ export interface SourceRecord {
 
 /** Whether a record has no removals and no range that has moved, like all records before engine version 11. */
 export function isPlain({ ranges, removals }: SourceRecord): boolean {
-  return removals.length === 0 && ranges.every(({ place }) => place === undefined);
+  return (
+    removals.length === 0 &&
+    ranges.every(({ place, fallback }) => place === undefined && fallback === undefined)
+  );
+}
+
+/** The places to which the ranges of a record have moved or would fall back. */
+function* placesOf({ ranges }: SourceRecord): Iterable<Place> {
+  for (const { place = nowhere, fallback } of ranges) {
+    if (place !== nowhere) yield place;
+    if (fallback !== undefined && fallback.place !== nowhere) yield fallback.place;
+  }
 }
 
 const empty: SourceRecord = { ranges: [], removals: [] };
@@ -38,7 +62,7 @@ export class SourceRecords {
   readonly #context: ApplyContext;
   readonly #save: ((origin: Place, record: SourceRecord) => void) | undefined;
   readonly #records = new Map<Place, SourceRecord>();
-  /** For each place, the records with a range that has moved there. */
+  /** For each place, the records with a range that has moved there or would fall back to it. */
   readonly #arrivals = new Map<Place, Set<Place>>();
   /** The records that the running transaction has replaced. */
   readonly #replaced = new Map<Place, SourceRecord>();
@@ -64,7 +88,7 @@ export class SourceRecords {
     if (!this.#context.isUndoable || isPlain(record)) this.#save?.(origin, record);
   }
 
-  /** The records that may have ranges at `place`, or all records. The order differs between members. */
+  /** The records that may have ranges or fallbacks at `place`, or all records. The order differs between members. */
   origins(place?: Place): Place[] {
     if (place === undefined) return [...this.#records.keys()];
     const moved = [...(this.#arrivals.get(place) ?? [])].filter((origin) => origin !== place);
@@ -91,10 +115,10 @@ export class SourceRecords {
 
   #put(origin: Place, record: SourceRecord): void {
     const arrivals = this.#arrivals;
-    for (const { place = nowhere } of this.get(origin).ranges)
+    for (const place of placesOf(this.get(origin)))
       if (arrivals.get(place)?.delete(origin) && arrivals.get(place)!.size === 0) arrivals.delete(place);
-    for (const { place = nowhere } of record.ranges)
-      if (place !== nowhere) arrivals.set(place, (arrivals.get(place) ?? new Set<Place>()).add(origin));
+    for (const place of placesOf(record))
+      arrivals.set(place, (arrivals.get(place) ?? new Set<Place>()).add(origin));
     if (record.ranges.length > 0) this.#records.set(origin, record);
     else this.#records.delete(origin);
   }
