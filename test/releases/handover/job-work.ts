@@ -7,6 +7,7 @@ import { dayMs, hourMs, type Work } from "./work.ts";
 
 const queue = "orders";
 const groups = ["mails", "billing"];
+const jobsPerWorkerMax = 4;
 
 /** The progress of one job in one group. */
 interface Progress {
@@ -40,11 +41,13 @@ export class JobWork implements Work {
     const random = this.#random;
     if (this.#all.length === 0)
       for (const group of groups) await client.call("XGROUP", "CREATE", queue, group, 0, "MKSTREAM");
-    if (this.#all.length === 0 || random.chance(0.3)) {
-      await this.#add(client, random.pick([0, 3, 100]), random.pick([hourMs, hourMs, dayMs]));
-      await this.#add(client, 1 + random.below(8), 0);
+    const group = random.pick(groups);
+    // The workers always have a backlog, because an idle one might tidy up what a busy one leaves behind.
+    if (this.#where("waiting", group).filter(({ calls }) => calls === 0).length <= jobsPerWorkerMax) {
+      await this.#add(client, random.pick([3, 70, 70]), random.chance(0.2) ? dayMs : hourMs);
+      await this.#add(client, jobsPerWorkerMax + 1 + random.below(4), 0);
     }
-    await this.#work(client, random.pick(groups));
+    await this.#work(client, group);
     if (!isOperable(client)) return;
     if (random.chance(0.5)) await this.#cancel(client);
     if (this.#mayRetry && random.chance(0.3)) await this.#retry(client);
@@ -102,9 +105,9 @@ export class JobWork implements Work {
   /** Runs a worker for a few jobs. It then stops in order, unless its last job hangs. */
   async #work(client: KvClient, group: string): Promise<void> {
     const random = this.#random;
-    const count = Math.min(1 + random.below(4), this.#where("waiting", group).length);
-    if (count === 0) return;
-    const outcomes = Array.from({ length: count - 1 }, () => random.pick<Outcome>(["finish", "fail"]));
+    const outcomes = Array.from({ length: random.below(jobsPerWorkerMax) }, () =>
+      random.pick<Outcome>(["finish", "fail"]),
+    );
     // In 0.4.0, a refusal is an ordinary failure.
     outcomes.push(random.pick<Outcome>(["finish", "finish", "hang", isOperable(client) ? "refuse" : "fail"]));
     const backoff = random.chance(0.5) ? [hourMs] : [];
