@@ -59,19 +59,14 @@ test("a job whose score is in the range of bundles does not hide them", async ()
   assert.deepEqual([run.attempts, await run.call(`ZCARD ${schedule}`)], [["200#1 at 200"], 2]);
 });
 
-test("in a full store, a worker unpacks only the bundles that are due", async () => {
+test("a worker unpacks bundles in a full store, and drains it", async () => {
   await using run = await VirtualJobs.start();
   await addBundled(run, [...repeated(32, 500), ...repeated(64, 60_000)]);
   await run.jobs.add("now");
   await run.call("CONFIG SET maxmemory 1");
   run.startWorker(undefined, { onInterrupted: assert.ifError });
-  await run.pass(100);
-  assert.deepEqual([run.attempts.length, await bundleCount(run)], [1, 3]);
-  await run.pass(1_000);
-  assert.deepEqual([run.attempts.length, await bundleCount(run)], [33, 2]);
-  await run.call("CONFIG SET maxmemory 0");
-  await run.pass(1_000);
-  assert.deepEqual([await bundleCount(run), await countsOf(run)], [0, "0 64 0 0"]);
+  await run.pass(600);
+  assert.deepEqual([run.attempts.length, await bundleCount(run), await countsOf(run)], [33, 0, "0 64 0 0"]);
 });
 
 test("counts and cancel treat a job in a bundle like any delayed job", async () => {
@@ -82,17 +77,17 @@ test("counts and cancel treat a job in a bundle like any delayed job", async () 
   worker.stop();
   const ids = await addBundled(
     run,
-    Array.from({ length: 1_100 }, (_, i) => (i % 2 ? 60_000 : 500)),
+    Array.from({ length: 1_100 }, (_, i) => (i % 20 ? 60_000 : 500)),
   );
   await run.jobs.add("new");
   assert.equal(await countsOf(run), "1 1101 0 0");
   await run.pass(700);
-  assert.equal(await countsOf(run), "551 551 0 0");
+  assert.equal(await countsOf(run), "56 1046 0 0");
   const results = await Promise.all([ids[0]!, ids[1]!, ids[0]!, failed].map((id) => run.jobs.cancel(id)));
-  assert.deepEqual([results, await countsOf(run)], [[true, true, false, false], "550 550 0 0"]);
+  assert.deepEqual([results, await countsOf(run)], [[true, true, false, false], "55 1045 0 0"]);
   run.startWorker(undefined, { concurrency: 100 });
   await run.pass(100);
-  assert.deepEqual([run.attempts.length, await countsOf(run)], [551, "0 550 0 0"]);
+  assert.deepEqual([run.attempts.length, await countsOf(run)], [56, "0 1045 0 0"]);
 });
 
 test("a count in several pages is not changed by a worker that unpacks and schedules between them", async () => {

@@ -8,26 +8,21 @@ const dueTimeMax = 1e13;
 
 /**
  * Defines `unpackBundles` for `claimJobs`. It spends `budget` first, so a worker starts no job while a bundle is left.
- * A full store needs its remaining memory to finish jobs, so there it unpacks only the bundles that are due. It must precede the
- * script's first write, after which ZADD is no longer refused.
+ * A bundle takes as much memory as its unpacked jobs, so this also runs in a full store.
  */
 export const unpacking: string = `
-local function bundleDueBy(time)
-  -- A job with a delay of 250,000 years has a score in the same range.
-  for skipped = 0, math.huge do
-    local member = redis.call('ZRANGEBYSCORE', schedule, ${bundleScore}, ${bundleScore} + time, 'LIMIT', skipped, 1)[1]
-    if not member or string.sub(member, 1, 1) == '[' then return member end
-  end
-end
 local function unpackBundles()
-  if not bundleDueBy(${dueTimeMax}) then return end
-  local isFull = redis.pcall('ZADD', schedule, 'XX', 0, '') ~= 0
+  local skipped = 0
   while budget > 0 do
-    local bundle = bundleDueBy(isFull and now or ${dueTimeMax})
-    if not bundle then return end
-    local dueTimes = cjson.decode(bundle)
-    scheduleAll(dueTimes)
-    redis.call('ZREM', schedule, bundle)
-    budget = budget - #dueTimes / 2
+    local member = redis.call('ZRANGEBYSCORE', schedule, ${bundleScore}, ${bundleScore + dueTimeMax}, 'LIMIT', skipped, 1)[1]
+    if not member then return end
+    -- A job with a delay of 250,000 years has a score in the same range.
+    if string.sub(member, 1, 1) ~= '[' then skipped = skipped + 1
+    else
+      local dueTimes = cjson.decode(member)
+      scheduleAll(dueTimes)
+      redis.call('ZREM', schedule, member)
+      budget = budget - #dueTimes / 2
+    end
   end
 end`;
