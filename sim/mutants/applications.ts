@@ -63,6 +63,15 @@ export const applications: readonly Mutant[] = [
     wrong: "this.#both = [this.sources];",
   },
   {
+    name: "returned-to-deleted-name",
+    bug: "The elements of a renamed and deleted key return under its first name, although that was deleted too.",
+    rule: "An element that is put back never revives its key (src/engine/state/returns/README.md).",
+    foundBy: ["simulator"],
+    file: "engine/state/returns/source-keys.js",
+    right: "fallback: dropped(route.fallback)",
+    wrong: "fallback: route.fallback",
+  },
+  {
     name: "disconnect-logged-late",
     bug: "A member does not log that a client disconnected while its blocking command was in flight.",
     rule: "A disconnect is logged ahead of the member's later writes (src/replica/README.md).",

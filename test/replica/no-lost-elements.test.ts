@@ -44,6 +44,17 @@ test("the elements of a worker at another shard return with a single ticket", as
   assert.equal(addTicket.mock.callCount(), 1);
 });
 
+test("the elements of a worker at another shard return under the first name of their deleted key", async () => {
+  await using cluster = new ClusterRun(ids);
+  for (const node of await startAtVersion(cluster, ids, engineVersionMax)) {
+    const client = node.client();
+    const session = (await client.call("KVORUM", "LINK", "OPEN", "60000")).slice(1, -2);
+    const wait = `SESSION ID ${session} 2 2 BLMPOP 0 1 q LEFT COUNT 2`;
+    await leaveDuring(cluster, [node], wait, node, ["RPUSH q a b c", "RENAME q batch", "DEL batch"]);
+    assert.equal(await client.call("LRANGE", "q", "0", "-1"), listOfAB);
+  }
+});
+
 test("elements return while too few voters are running for the configured write quorum", async () => {
   await using cluster = new ClusterRun(ids, { writeQuorum: 3, writeTimeoutMs: 1_000 });
   const [leader, follower] = await startAtVersion(cluster, ids, engineVersionMax);

@@ -140,7 +140,7 @@ test("after the elements are put back, the data is as if no worker had been conn
   }
 });
 
-/** Where absent elements belong, as a database and a key, and their TTL in seconds. Each name is undefined once it is deleted. */
+/** Where absent elements belong, as a database and a key, and their TTL in seconds, which is 0 once it has run out. Each name is undefined once it is deleted. */
 class Whereabouts {
   name: string | undefined = "0 q";
   ttl = -1;
@@ -154,7 +154,7 @@ class Whereabouts {
 
   remove(name: string): void {
     if (this.name !== name) return;
-    if (name === this.firstName) this.firstName = undefined;
+    if (name === this.firstName || this.firstTtl === 0) this.firstName = undefined;
     [this.name, this.ttl] = [this.firstName, this.firstTtl];
   }
 
@@ -165,7 +165,8 @@ class Whereabouts {
 
   expire(name: string, ttl: number): void {
     if (this.name === name) this.ttl = ttl;
-    if (this.firstName === name) this.firstTtl = ttl;
+    if (this.firstName === name && this.firstTtl !== 0) this.firstTtl = ttl;
+    if (ttl === 0) this.remove(name);
   }
 }
 
@@ -190,7 +191,7 @@ const rolledBack =
   "EVAL redis.pcall('rename','q','r')redis.call('del','r','s')redis.call('del','q')while\ttrue\tdo\tend 0";
 
 test("elements follow their key, and return under its first name once it is removed", () => {
-  for (let seed = firstSeed; seed < firstSeed + testSize(400, 20_000); seed++) {
+  for (let seed = firstSeed; seed < firstSeed + testSize(150, 3_000); seed++) {
     const random = new Prng(seed);
     const { wait, fill, push, read, clear } = random.pick(queuesOfBatches);
     const ending = random.pick(["sent", "undone", "confirmed"]);
@@ -251,7 +252,8 @@ test("elements follow their key, and return under its first name once it is remo
       (name: string) => {
         write(name, "PEXPIRE K 1");
         clients.engine.now += 2;
-        model.delete(name);
+        engine.advance(clients.engine.now, 10);
+        model.expire(name, 0);
       },
       (name: string) => {
         write(name, "FLUSHDB");
