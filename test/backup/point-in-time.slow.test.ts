@@ -13,6 +13,7 @@ import {
   fourthRelease,
   oldRelease,
   requireRelease,
+  sixthRelease,
   thirdRelease,
 } from "../support/old-release.ts";
 import { S3Server, s3Server } from "../support/s3-server.ts";
@@ -89,7 +90,7 @@ test("a member's directory restores the state before a delete, also after later 
   assert.deepEqual(await cluster.call("n2", "GET", "random"), random);
 });
 
-for (const release of [thirdRelease, fourthRelease, fifthRelease])
+for (const release of [thirdRelease, fourthRelease, fifthRelease, sixthRelease])
   test(
     `a killed member of release ${release} is a source`,
     requireRelease(release, "the other tests use this release"),

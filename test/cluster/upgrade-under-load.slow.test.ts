@@ -13,6 +13,7 @@ import {
   oldRelease,
   requireRelease,
   secondRelease,
+  sixthRelease,
   thirdRelease,
 } from "../support/old-release.ts";
 import { RawClient } from "../support/server/raw-client.ts";
@@ -67,7 +68,7 @@ async function prepare(client: KvClient): Promise<string> {
   return String(await client.call("SCRIPT", "LOAD", script));
 }
 
-for (const release of [secondRelease, thirdRelease, fourthRelease, fifthRelease])
+for (const release of [secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease])
   test(
     `a rolling upgrade from ${release} keeps every data type, scripts, blocked clients, watches and leases in use`,
     requireRelease(release, "test/golden.test.ts opens its data"),

@@ -11,6 +11,7 @@ import {
   oldRelease,
   requireRelease,
   secondRelease,
+  sixthRelease,
   thirdRelease,
 } from "../support/old-release.ts";
 import { RawClient } from "../support/server/raw-client.ts";
@@ -36,6 +37,7 @@ const releases = [
   { release: thirdRelease, version: introducedIn.historyJournal, path: "support/engine/harness.js" },
   { release: fourthRelease, version: introducedIn.memoryBudgets, path: "support/engine/harness.js" },
   { release: fifthRelease, version: introducedIn.documentOptions, path: "support/engine/harness.js" },
+  { release: sixthRelease, version: introducedIn.guardedReturns, path: "support/engine/harness.js" },
 ];
 
 for (const { release, version, path } of releases)

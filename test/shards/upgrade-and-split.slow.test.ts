@@ -11,6 +11,7 @@ import {
   oldRelease,
   requireRelease,
   secondRelease,
+  sixthRelease,
   thirdRelease,
 } from "../support/old-release.ts";
 import { RawClient } from "../support/server/raw-client.ts";
@@ -57,7 +58,7 @@ test(
   },
 );
 
-for (const release of [thirdRelease, fourthRelease, fifthRelease])
+for (const release of [thirdRelease, fourthRelease, fifthRelease, sixthRelease])
   test(
     `the shards of ${release} are upgraded machine by machine while clients write and block, and then accept JSON`,
     requireRelease(release, "test/durable/golden.test.ts opens its data"),

@@ -53,8 +53,10 @@ export async function checkWithCurrentTypes(commit: string): Promise<Ending> {
   const files = readdirSync(join(release, "test/client")).map((name) => {
     const source = readFileSync(join(release, "test/client", name), "utf8");
     const path = join(copy.path, testFolder, name);
-    // The tests import public types from the modules that define them.
-    writeFileSync(path, source.replace(/^(import type .*)"..\/..\/src\/client\/.*"/gm, '$1"kvorum"'));
+    // The tests import public types from the modules that define them. `virtual-jobs.ts` creates the release's own worker,
+    // whose handlers need that release's types.
+    const withPublicTypes = source.replace(/^(import type .*)"..\/..\/src\/client\/.*"/gm, '$1"kvorum"');
+    writeFileSync(path, source.includes('"./virtual-jobs.ts"') ? source : withPublicTypes);
     return path;
   });
   const compilerOptions = {

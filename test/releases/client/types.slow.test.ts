@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { parseSync } from "oxc-parser";
-import { fifthRelease, releaseFolder, releases } from "../../support/old-release.ts";
+import { fifthRelease, releaseFolder, releases, sixthRelease } from "../../support/old-release.ts";
 import { needsHistory } from "./declare-tests.ts";
 import { checkWithCurrentTypes, manifestOf, root } from "./released-tests.ts";
 
@@ -39,7 +39,12 @@ for (const { commit } of releases)
     );
   });
 
-test("the client tests of 0.4.0 compile with the current declarations", needsHistory, async () => {
-  const { code, stdout, stderr } = await checkWithCurrentTypes(fifthRelease);
-  assert.equal(code, 0, stdout + stderr);
-});
+for (const release of [fifthRelease, sixthRelease])
+  test(
+    `the client tests of release ${release} compile with the current declarations`,
+    needsHistory,
+    async () => {
+      const { code, stdout, stderr } = await checkWithCurrentTypes(release);
+      assert.equal(code, 0, stdout + stderr);
+    },
+  );
