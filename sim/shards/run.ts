@@ -82,7 +82,9 @@ export class ShardRun extends NodesRun {
     this.clients = [
       ...createClients(plan.clients, plan.flags.redirect === "forward", parts),
       new LeavingClient("leaving", parts),
-      ...(plan.checksFeatures ? ["watch1", "watch2"].map((name) => new WatchClient(name, parts)) : []),
+      ...(plan.checksFeatures
+        ? ["watch1", "watch2"].map((name) => new WatchClient(name, plan.flags.redirect === "forward", parts))
+        : []),
     ];
     this.#expiryClients = plan.checksFeatures ? this.#createExpiryClients(parts.workload) : [];
     if (plan.stalls > 0) this.#stallPhase = new StallPhase({ ...nodeParts, shards });

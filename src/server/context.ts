@@ -93,6 +93,8 @@ export interface ClientContext {
    */
   destroy(reason: string): void;
 
+  /** Whether replies to accepted commands are outstanding. */
+  readonly isWaiting: boolean;
   /** Whether the connection is closed. */
   readonly isGone: boolean;
 

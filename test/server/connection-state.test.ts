@@ -1,78 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Engine } from "../../src/engine/engine.ts";
-import { encodeMemberMetadata } from "../../src/peers/member-metadata.ts";
 import { sleep } from "../../src/platform/clock.ts";
 import { commands } from "../../src/protocol/commands/table.ts";
-import { ReplyError } from "../../src/protocol/reply.ts";
-import { PUSH, REPLY, ReplyDecoder } from "../../src/protocol/reply-decoder.ts";
-import { encodeRequest } from "../../src/protocol/request-encoder.ts";
-import type { Replica, Unavailability } from "../../src/replica/contract.ts";
+import type { Unavailability } from "../../src/replica/contract.ts";
 import * as errors from "../../src/replica/errors.ts";
-import { MemoryReplica } from "../../src/replica/memory.ts";
-import type { Server } from "../../src/server/server.ts";
-import type { ServerSettings } from "../../src/settings/settings.ts";
-import { newPagePool } from "../support/engine/page-pool.ts";
 import { ClusterRun } from "../support/replica/cluster-run.ts";
-import { makeServer } from "../support/server/make-server.ts";
-import { MemoryNet } from "../support/server/memory-net.ts";
+import { memoryReplica, VirtualNode, voter } from "../support/server/virtual-node.ts";
 import { until } from "../support/until.ts";
 import { VirtualTime } from "../support/virtual-time.ts";
 import { lowerLimits } from "../support/with-limits.ts";
 
 /** The commands that set the state of a connection, whose replies clients often ignore. */
-
-/** Sends a pipeline, whose commands are separated by semicolons. Resolves with the replies as text. */
-type Send = (pipeline: string) => Promise<string[]>;
-
-/** A server on virtual time. */
-class Node implements AsyncDisposable {
-  readonly server: Server;
-  readonly #net: MemoryNet;
-
-  private constructor(clock: VirtualTime, replica: Replica, changes: Partial<ServerSettings>) {
-    this.#net = new MemoryNet(clock);
-    this.server = makeServer({ replica, clock, net: this.#net }, { writeTimeoutMs: 500, ...changes });
-  }
-
-  static async start(
-    clock: VirtualTime,
-    changes: Partial<ServerSettings> = {},
-    replica: Replica = memoryReplica(clock),
-  ): Promise<Node> {
-    const node = new Node(clock, replica, changes);
-    await node.server.listen("127.0.0.1", 1);
-    return node;
-  }
-
-  connect(): Send {
-    const decoder = new ReplyDecoder("text");
-    const replies: string[] = [];
-    const received = (bytes: Buffer): boolean => {
-      decoder.push(Buffer.from(bytes));
-      for (let found = decoder.next(); found === REPLY || found === PUSH; found = decoder.next())
-        replies.push(decoder.value instanceof ReplyError ? `-${decoder.value.code}` : String(decoder.value));
-      return true;
-    };
-    const handler = { connected() {}, drained() {}, ended() {}, closed() {}, received };
-    const stream = this.#net.connect({ port: 1, handler });
-    return async (pipeline) => {
-      const requests = pipeline.split("; ").map((line) => encodeRequest(line.split(" ")));
-      stream.write(Buffer.concat(requests));
-      await until(() => replies.length >= requests.length);
-      return replies.splice(0);
-    };
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    for (const { stream } of this.server.clients.values()) stream.destroy();
-    await this.server.close();
-  }
-}
-
-function memoryReplica(clock: VirtualTime): MemoryReplica {
-  return new MemoryReplica(new Engine([1, 2], newPagePool()), clock);
-}
 
 const options = { writeTimeoutMs: 500 };
 const increment = "MULTI; INCR n; EXEC";
@@ -81,7 +19,7 @@ const aborted = ["OK", "QUEUED", "-EXECABORT"];
 test("after a WATCH without a quorum, the next transaction is not executed", async () => {
   await using cluster = await ClusterRun.start(["n1", "n2"], options);
   await cluster.leader();
-  await using node = await Node.start(cluster.time, {}, cluster.nodes.get("n1")!.durable.member);
+  await using node = await VirtualNode.start(cluster.time, {}, cluster.nodes.get("n1")!.durable.member);
   const [first, second, retrying] = [node.connect(), node.connect(), node.connect()];
   assert.deepEqual(await second("WATCH other"), ["OK"]);
   cluster.kill("n2");
@@ -103,7 +41,7 @@ test("after a WATCH without a quorum, the next transaction is not executed", asy
 test("EXEC fails if a watched key was created and deleted again", async () => {
   await using cluster = await ClusterRun.start(["n1", "n2"], options);
   const leader = await cluster.leader();
-  const memberOf = (id: string) => Node.start(cluster.time, {}, cluster.nodes.get(id)!.durable.member);
+  const memberOf = (id: string) => VirtualNode.start(cluster.time, {}, cluster.nodes.get(id)!.durable.member);
   await using node = await memberOf(leader === "n1" ? "n2" : "n1");
   await using otherNode = await memberOf(leader);
   const [send, other, leaving] = [node.connect(), otherNode.connect(), node.connect()];
@@ -133,18 +71,6 @@ test("EXEC fails if a watched key was created and deleted again", async () => {
   await until(() => !events.hasListeners);
 });
 
-test("a WATCH that gets MOVED aborts the next transaction, even if the member can execute it by then", async () => {
-  await using cluster = new ClusterRun(["n1", "n2"], options);
-  for (const id of ["n1", "n2"]) await cluster.startNode(id, { members: [voter("n1"), voter("n2")] });
-  const follower = cluster.nodes.get((await cluster.leader()) === "n1" ? "n2" : "n1")!;
-  await cluster.settled();
-  await using node = await Node.start(cluster.time, { redirect: "moved" }, follower.durable.member);
-  const send = node.connect();
-  assert.deepEqual(await send("WATCH n"), ["-MOVED"]);
-  Object.assign(node.server.settings, { redirect: "forward" });
-  assert.deepEqual(await send(increment), aborted);
-});
-
 for (const [cause, limits, changes, before, watch, error] of [
   ["too many watched keys", { watchedKeysMax: 1 }, {}, "PING", "WATCH a b", "-TOO_LARGE"],
   ["too many watched bytes", { watchedBytesMax: 3 }, {}, "WATCH ab", "WATCH cd", "-TOO_LARGE"],
@@ -156,7 +82,7 @@ for (const [cause, limits, changes, before, watch, error] of [
   test(`a WATCH that fails with ${cause} aborts the next transaction, unless it is reset`, async () => {
     using _ = lowerLimits(limits);
     using time = new VirtualTime();
-    await using node = await Node.start(time, changes);
+    await using node = await VirtualNode.start(time, changes);
     const send = node.connect();
     for (const [reset, expected] of [
       ["UNWATCH", "1"],
@@ -175,7 +101,7 @@ for (const [cause, limits, changes, before, watch, error] of [
 test("as in Redis, a WATCH without keys or inside MULTI has no effect, nor has another oversized command", async () => {
   using _ = lowerLimits({ argumentsMax: 3 });
   using time = new VirtualTime();
-  await using node = await Node.start(time);
+  await using node = await VirtualNode.start(time);
   const send = node.connect();
   assert.equal((await send(`WATCH; DEL a b c; ${increment}`)).at(-1), "1");
   assert.deepEqual(await send("MULTI; WATCH n; INCR n; EXEC"), ["OK", "-ERR", "QUEUED", "2"]);
@@ -184,7 +110,7 @@ test("as in Redis, a WATCH without keys or inside MULTI has no effect, nor has a
 
 test("a WATCH that has to wait does not count as failed", async () => {
   using time = new VirtualTime();
-  await using node = await Node.start(time);
+  await using node = await VirtualNode.start(time);
   assert.equal((await node.connect()(`CLIENT PAUSE 100; WATCH n; ${increment}`)).at(-1), "1");
 });
 
@@ -223,7 +149,7 @@ test("the table has every command that changes a connection, except those that r
 });
 
 /** Returns the pipelines of `infallible` that get an error in database `db`. */
-async function failuresAt(node: Node, db: number): Promise<string[]> {
+async function failuresAt(node: VirtualNode, db: number): Promise<string[]> {
   const pipelines = Object.values(infallible).map((pipeline) => `SELECT ${db}; ${pipeline}`);
   const replies = await Promise.all(pipelines.map((pipeline) => node.connect()(pipeline)));
   return pipelines.flatMap((pipeline, i) =>
@@ -246,7 +172,7 @@ for (const [name, unavailability] of Object.entries(unavailabilities))
   test(`no state command fails at a node that is unavailable: ${name}`, async () => {
     using time = new VirtualTime();
     const status = { id: "n1", term: 0, role: "follower", configuration: { members: [] }, peers: [] };
-    await using node = await Node.start(
+    await using node = await VirtualNode.start(
       time,
       {},
       Object.assign(memoryReplica(time), { status, unavailability }),
@@ -257,7 +183,7 @@ for (const [name, unavailability] of Object.entries(unavailabilities))
 test("the consistency can be chosen at a node that does not know its members yet", async () => {
   using time = new VirtualTime();
   const replica = Object.assign(memoryReplica(time), { persistence: {}, unavailability: errors.loading });
-  await using node = await Node.start(time, {}, replica);
+  await using node = await VirtualNode.start(time, {}, replica);
   const pipeline =
     "READONLY; READWRITE; CONSISTENCY READ QUORUM R 3; CONSISTENCY WRITE 3; CONSISTENCY WRITE 999";
   assert.deepEqual(await node.connect()(pipeline), ["OK", "OK", "OK", "OK", "-ERR"]);
@@ -271,22 +197,14 @@ for (const [state, changes, db] of [
   test(`no state command fails at a member that ${state}`, async () => {
     await using cluster = new ClusterRun(["n1", "n2"], options);
     const { member } = (await cluster.startNode("n1", { members: [voter("n1"), voter("n2")] })).durable;
-    await using node = await Node.start(cluster.time, changes, member);
+    await using node = await VirtualNode.start(cluster.time, changes, member);
     assert.deepEqual(await failuresAt(node, db), []);
   });
-
-function voter(id: string): { id: string; isVoter: boolean; about: string } {
-  return {
-    id,
-    isVoter: true,
-    about: encodeMemberMetadata({ client: "127.0.0.1:1", peer: "127.0.0.1:2", incarnation: "0".repeat(16) }),
-  };
-}
 
 test("at a joining member, the subscription commands wait out an outage instead of failing", async () => {
   await using cluster = new ClusterRun(["n1", "n2"], options);
   const members = { members: [voter("n1"), voter("n2")] };
-  await using node = await Node.start(
+  await using node = await VirtualNode.start(
     cluster.time,
     {},
     (await cluster.startNode("n1", members)).durable.member,

@@ -1,13 +1,21 @@
 import { ReplyError } from "../../../src/protocol/reply.ts";
+import type { ClientParts } from "./client.ts";
 import type { Connection } from "./connection.ts";
 import { RedisClient } from "./redis-client.ts";
 
 /**
  * Checks invariant 40 while keys move: EXEC does not execute after a failed WATCH, or after another connection has
- * changed the watched key. Each round has a new key, which the late writes of earlier rounds cannot change.
+ * changed the watched key. A redirected WATCH aborts no later transaction. Each round has a new key, which the late writes of earlier rounds cannot change.
  */
 export class WatchClient extends RedisClient {
+  readonly #forwards: boolean;
   #keyCount = 0;
+
+  /** `forwards` says whether the nodes forward commands between shards. */
+  constructor(name: string, forwards: boolean, parts: ClientParts) {
+    super(name, parts);
+    this.#forwards = forwards;
+  }
 
   protected async work(): Promise<void> {
     const key = this.#newKey();
@@ -27,7 +35,14 @@ export class WatchClient extends RedisClient {
     const command = random.pick([["DEL", key], ["GET", key], ["DEL", this.#newKey()], ["PING"]]);
     const [begun, , result] = await connection.pipeline([["MULTI"], command, ["EXEC"]]);
     if (begun !== "OK") connection.close();
-    const cause = watched instanceof ReplyError ? `got ${watched.message}` : change;
+    const error = watched instanceof ReplyError ? watched : undefined;
+    if (error?.code === "MOVED" && (result === null || /WATCH has failed/.test(String(result))))
+      this.parts.failed(
+        `${connection.address} has aborted a transaction because of a redirected WATCH ${key}.`,
+      );
+    // A cluster client repeats WATCH at another member after a redirect or an outage.
+    if (error !== undefined && !this.#forwards) return;
+    const cause = error === undefined ? change : `got ${error.message}`;
     if (Array.isArray(result) && cause !== "")
       this.parts.failed(
         `${connection.address} has executed ${command.join(" ")} in EXEC, although the watched ${key} ${cause}.`,

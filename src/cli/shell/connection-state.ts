@@ -7,8 +7,11 @@ export class ConnectionState {
   target: Target;
   /** Whether MULTI has begun a transaction. */
   isInTransaction = false;
-  /** Whether WATCH has been sent for the next transaction. It is "lost" if its connection has closed since. */
-  watch: "none" | "sent" | "lost" = "none";
+  /**
+   * Whether WATCH has been sent for the next transaction. It is "failed" if the last one got an error, which the server
+   * forgets after a redirect, and "lost" if its connection has closed since.
+   */
+  watch: "none" | "sent" | "failed" | "lost" = "none";
 
   constructor(target: Target) {
     this.target = target;
@@ -20,7 +23,7 @@ export class ConnectionState {
     if ((name === "EXEC" || name === "DISCARD") && this.isInTransaction) this.watch = "none";
     if (name === "EXEC" || name === "DISCARD") this.isInTransaction = false;
     if (name === "RESET" && reply === "RESET") this.#reset();
-    this.trackWatch(words);
+    this.trackWatch(words, reply);
     if (reply instanceof ReplyError || reply === "QUEUED") return;
     this.target = { ...this.target, ...credentialsOf(words) };
     if (reply !== "OK") return;
@@ -30,9 +33,9 @@ export class ConnectionState {
   }
 
   /** Records a WATCH, whatever its outcome: the next transaction must not be executed without it. */
-  trackWatch(words: readonly Buffer[]): void {
-    if (upper(words[0]) === "WATCH" && words.length > 1 && !this.isInTransaction && this.watch === "none")
-      this.watch = "sent";
+  trackWatch(words: readonly Buffer[], reply?: Reply): void {
+    if (upper(words[0]) === "WATCH" && words.length > 1 && !this.isInTransaction && this.watch !== "lost")
+      this.watch = reply instanceof ReplyError ? "failed" : "sent";
   }
 
   #reset(): void {

@@ -125,6 +125,19 @@ test("after a WATCH is lost with the connection, the next transaction is not exe
   }
 });
 
+test("a WATCH that gets MOVED aborts the next transaction, unless it is repeated", async (t) => {
+  const replies = ["-MOVED 1 127.0.0.1:1", "-MOVED 1 127.0.0.1:1"];
+  await using server = await BadServer.start(([name]) =>
+    name === "HELLO" ? undefined : (name === "WATCH" && replies.shift()) || "+OK",
+  );
+  const connection = new ShellConnection(targetOf(server), { notice: () => {} });
+  t.after(() => connection.close());
+  for (const command of ["WATCH n", "MULTI"]) await connection.run(words(command));
+  assert.equal(((await connection.run(words("EXEC"))) as ReplyError).code, "EXECABORT");
+  for (const command of ["WATCH n", "WATCH n", "MULTI"]) await connection.run(words(command));
+  assert.equal(await connection.run(words("EXEC")), "OK");
+});
+
 test("a WATCH that is interrupted aborts the next transaction", async () => {
   await using server = await BadServer.start(([name]) =>
     name === "WATCH" ? nothing : name === "HELLO" ? undefined : "+OK",

@@ -95,10 +95,11 @@ export class ShellConnection {
     this.#isInterrupted = false;
     if (isStreamCommand(words)) return this.#streams.send(await this.#reconnect(), this.#state.target, words);
     if (upper(words[0]) === "RESET") this.#streams.close();
-    if (isInTransaction && watch === "lost" && upper(words[0]) === "EXEC") {
+    if (isInTransaction && (watch === "lost" || watch === "failed") && upper(words[0]) === "EXEC") {
       await this.#send([Buffer.from("DISCARD")]);
+      const cause = watch === "lost" ? "was lost with the connection" : "has failed";
       return new ReplyError(
-        "EXECABORT Transaction discarded because of: WATCH was lost with the connection, so begin again with WATCH",
+        `EXECABORT Transaction discarded because of: WATCH ${cause}, so begin again with WATCH`,
       );
     }
     try {
@@ -194,7 +195,7 @@ export class ShellConnection {
   }
 
   #loseWatch(): void {
-    if (this.#state.watch !== "sent") return;
+    if (this.#state.watch === "none" || this.#state.watch === "lost") return;
     this.#state.watch = "lost";
     this.#events.notice(
       "WATCH is lost with the connection: the next EXEC fails, unless you send UNWATCH first",

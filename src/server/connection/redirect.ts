@@ -12,9 +12,10 @@ export function isSentToLeader(
   { port, watched, ignoresRedirects }: ClientState,
 ): boolean {
   // A client that follows MOVED would repeat its transaction without the WATCH.
-  if (port.isForClusterClients) return !replica.leads && watched.heldBytes === 0;
-  const redirects = settings.redirect === "moved" || (clusterClients.redirectsAll && watched.heldBytes === 0);
-  return redirects && !replica.leads && !port.neverRedirects && !ignoresRedirects;
+  if (replica.leads || watched.size > 0) return false;
+  if (port.isForClusterClients) return true;
+  const redirects = settings.redirect === "moved" || clusterClients.redirectsAll;
+  return redirects && !port.neverRedirects && !ignoresRedirects;
 }
 
 /**
@@ -36,6 +37,26 @@ export function redirection(client: ClientContext, command: Command, args: Argum
   if (leader?.client === undefined || leader === self) return "";
   const { host, port } = server.clusterClients.addressOf(leader)!;
   return `MOVED ${slot} ${host}:${port}`;
+}
+
+/**
+ * Records what a cluster client does after an error for WATCH. `isFromRouting` is set if shard routing has refused it,
+ * whose CLUSTERDOWN means that the slot is in another shard.
+ */
+export function recordRefusedWatch({ state }: ClientContext, error: string, isFromRouting: boolean): void {
+  if (error.startsWith("MOVED ") || (isFromRouting && error.startsWith("CLUSTERDOWN ")))
+    state.watched.redirect();
+  else if (!/^(CLUSTERDOWN|LOADING|TRYAGAIN) /.test(error)) state.watched.reject();
+}
+
+/**
+ * Treats each WATCH that has failed in an outage as redirected, once another member is the leader. A cluster client
+ * repeats it there, and may not use its connection to this member until the leadership returns.
+ */
+export function redirectFailedWatches({ replica, clients }: ServerContext): void {
+  if (replica.leads || !replica.status?.leaderId) return;
+  for (const { state, isWaiting } of clients.values())
+    if (state.hasClusterSemantics && !isWaiting) state.watched.redirect();
 }
 
 /** Returns the error for a subcommand of CLUSTER that reads keys, if this node is not a cluster; otherwise "". */

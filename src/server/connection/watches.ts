@@ -8,6 +8,7 @@ import { type MissingKeys, nameOf, type WatchedKey } from "../missing-keys.ts";
 /**
  * The keys that a connection watches, each once, with its revision at the time of WATCH. WATCH is a read, so it can
  * fail in admission control, in the replica or in another shard. It counts as failed from `begin` until `add` succeeds.
+ * The failure aborts the next transaction, unless a cluster client repeats the WATCH at another member.
  */
 export class Watches {
   /** The total length of the watched keys. */
@@ -17,6 +18,8 @@ export class Watches {
   /** Called after `clear` has removed keys. */
   onClear: (() => void) | undefined;
   #isEarlierMissing = false;
+  /** Where a cluster client repeats a failed WATCH by itself. It is "nowhere" after an error such as NOPERM. */
+  #retry: "anywhere" | "elsewhere" | "nowhere" = "anywhere";
   /** The watched keys, indexed by the database number and the key, joined with a space. */
   #keys: Map<string, WatchedKey> = new Map();
   /** Where the keys that did not exist are registered, if there are any. */
@@ -46,6 +49,11 @@ export class Watches {
     return !this.isLastMissing && !this.#isEarlierMissing;
   }
 
+  /** Whether a WATCH was redirected, and nothing else ties the client's next transaction to this connection. */
+  get isRedirected(): boolean {
+    return this.#retry === "elsewhere" && this.#keys.size === 0;
+  }
+
   get(db: number, key: Buffer): Watched | undefined {
     return this.#keys.get(nameOf(db, key));
   }
@@ -54,6 +62,17 @@ export class Watches {
   begin(): void {
     this.#isEarlierMissing ||= this.isLastMissing;
     this.isLastMissing = true;
+    if (this.#retry === "elsewhere") this.#retry = "anywhere";
+  }
+
+  /** Records that a cluster client would repeat a failed WATCH at another member. No WATCH may be outstanding. */
+  redirect(): void {
+    if (!this.isComplete && this.#retry === "anywhere") this.#retry = "elsewhere";
+  }
+
+  /** Records that WATCH has got an error that no client retries by itself. */
+  reject(): void {
+    this.#retry = "nowhere";
   }
 
   /** Reverts `begin` for a command that has to wait, and is decoded again later. */
@@ -81,9 +100,11 @@ export class Watches {
       if (this.#keys.has(name) || added.has(name)) continue;
       added.set(name, copyToKeep(args.bytes.subarray(args.start[i], args.end[i])));
       bytes += args.lengthOf(i);
-      if (this.#keys.size + added.size > keysMax) return `TOO_LARGE a connection may watch ${keysMax} keys`;
-      if (bytes > limits.watchedBytesMax)
-        return `TOO_LARGE watched keys exceed the limit of ${limits.watchedBytesMax} bytes`;
+      if (this.#keys.size + added.size <= keysMax && bytes <= limits.watchedBytesMax) continue;
+      this.reject();
+      return this.#keys.size + added.size > keysMax
+        ? `TOO_LARGE a connection may watch ${keysMax} keys`
+        : `TOO_LARGE watched keys exceed the limit of ${limits.watchedBytesMax} bytes`;
     }
     for (const [name, key] of added) {
       const watched = { db, key, revision: revisionOf(db, key) };
@@ -106,6 +127,7 @@ export class Watches {
   clear(): void {
     this.isLastMissing = false;
     this.#isEarlierMissing = false;
+    this.#retry = "anywhere";
     if (this.#keys.size === 0) return;
     if (this.#missingKeys !== undefined)
       for (const watched of this.#keys.values()) this.#missingKeys.delete(watched);

@@ -11,7 +11,7 @@ import { ADMIT, type Decision } from "../../server/admission.ts";
 import type { Connection } from "../../server/connection/connection.ts";
 import { mayQueue } from "../../server/connection/local-commands.ts";
 import { EXECUTE, type Routing, type RoutingVerdict, TAKEN } from "../../server/connection/routing.ts";
-import { discardAsChanged } from "../../server/connection/transactions.ts";
+import { discardAsChanged, holdsExec } from "../../server/connection/transactions.ts";
 import type { ShardParts } from "../parts.ts";
 import type { ForeignSessions } from "./foreign-sessions.ts";
 import { Forwarder } from "./forwarder.ts";
@@ -269,6 +269,13 @@ export class ClientRouter implements Routing {
   }
 
   #forward(command: Command, args: Arguments, slots: Slots | undefined): RoutingVerdict {
+    const { transaction, watched } = placement;
+    const { first, last } = this.#parts.own.state.ownership;
+    // This member watches the missing keys of its own shard, and the job copies their revisions.
+    if (transaction !== undefined && watched.min >= first && watched.max <= last) {
+      if (holdsExec(this.#connection, transaction)) return HOLD;
+      if (typeof transaction.caughtUp === "string") return this.#refuse(command, args, transaction.caughtUp);
+    }
     return this.#submit(command, args, () =>
       createJob(this.#parts, this.#connection, placement, args, slots),
     );
