@@ -36,7 +36,7 @@ export function declareHandovers(seeds: readonly number[]): void {
  * The client and server of `from` do random work, and stop at a random step. Those of `to` then finish it on the same
  * data. The client of the running side, and that of the working tree, observe it before and after.
  */
-export async function handOver(from: Side, to: Side, seed: number): Promise<void> {
+async function handOver(from: Side, to: Side, seed: number): Promise<void> {
   using folder = new TemporaryFolder();
   const random = new Prng(seed);
   const version = Math.min(engineVersionOf(from), engineVersionOf(to));
