@@ -124,8 +124,11 @@ export class KeyWriter implements ValueSink {
       if (!isLast) return;
       if (!isFirst && deadline !== 0) this.#then([["PEXPIREAT", key, deadline]]);
       const finish = async (problem: string): Promise<void> => {
-        if (problem === "" && (await hasLostIds(state, ask, key)))
-          this.#report.skip(`the idempotent IDs (XADD IDMP) of the stream ${quoted(key)}`);
+        if (problem === "" && (await hasLostIds(state, ask, key))) {
+          const isWithheld = this.#rdbVersion === undefined && !state.lacksIdempotentIds;
+          const reason = isWithheld ? ", which need a newer release: end the hold or finish the upgrade" : "";
+          this.#report.skip(`the idempotent IDs (XADD IDMP) of the stream ${quoted(key)}${reason}`);
+        }
         done(problem);
       };
       this.#inFlight.add(0, this.#parts!.then(finish));

@@ -7,6 +7,12 @@ import type { Command } from "./commands/definition.ts";
  */
 export type Slice = (isDisconnected?: boolean) => boolean;
 
+/** The engine version that a command or one of its options needs. `what` names it in an error. */
+export interface Requirement {
+  readonly since: number;
+  readonly what: string;
+}
+
 /**
  * Receives the engine's events for the commands of one caller. The engine finds it in `ReplyWriter.observer`. Only
  * the member that replies has the caller's observer, so it must not affect replicated state.
@@ -36,6 +42,11 @@ export class CommandObserver {
 
   /** A script's command was rejected. `command` is undefined if it is unknown. */
   onScriptRejection(_command: Command | undefined, _error: string): void {}
+
+  /** Returns the text to append to the error of a script whose command has this unmet requirement. */
+  explain(_requirement: Requirement): string {
+    return "";
+  }
 
   /** Precedes the events of a transaction's commands. */
   onTransactionStart(): void {}

@@ -20,6 +20,7 @@ class BudgetObserver extends CommandObserver {
  */
 export class KeptReplyWriter extends ReplyWriter {
   override protocol = 3;
+  override isStored = true;
   override readonly observer: BudgetObserver = new BudgetObserver();
 
   override nullArray(): void {

@@ -1,5 +1,6 @@
 import { assert } from "../base/assert.ts";
 import { Histogram } from "../base/histogram.ts";
+import type { Requirement } from "../protocol/command-observer.ts";
 import type { NodeStatus } from "../raft/raw-node.ts";
 import type { Availability } from "./availability.ts";
 import type { Condition } from "./condition.ts";
@@ -85,6 +86,10 @@ export class DurableReplica implements Replica {
 
   afterPendingWrites(onEnd: (areApplied: boolean) => void): boolean {
     return this.member?.afterPendingWrites(onEnd) ?? false;
+  }
+
+  obstacleTo(requirement: Requirement): string | undefined {
+    return this.member?.obstacleTo(requirement);
   }
 
   get unavailability(): Unavailability | undefined {

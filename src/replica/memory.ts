@@ -1,10 +1,12 @@
 import { limits } from "../base/limits.ts";
 import { waitsForLongWrite } from "../engine/commands/long-reads.ts";
+import { newestWithin } from "../engine/commands/versions.ts";
 import type { Engine } from "../engine/engine.ts";
 import type { Caller } from "../engine/state/waiters/blocking-call.ts";
 import { engineVersionMax } from "../engine/version.ts";
 import type { Clock } from "../platform/clock.ts";
 import type { Arguments } from "../protocol/arguments.ts";
+import type { Requirement } from "../protocol/command-observer.ts";
 import { commandOf, mayWait } from "../protocol/commands/table.ts";
 import { ReplyWriter } from "../protocol/reply-writer.ts";
 import { ClusterTime } from "./apply/cluster-time.ts";
@@ -20,7 +22,7 @@ import {
   type Request,
   type Verdict,
 } from "./contract.ts";
-import { outOfMemory } from "./errors.ts";
+import { heldByMember, outOfMemory } from "./errors.ts";
 import { executeRead, executeWrite } from "./execute.ts";
 import { HOLD } from "./hold.ts";
 import { LongReads } from "./read/long-reads.ts";
@@ -101,6 +103,13 @@ export class MemoryReplica implements Replica {
       origin.out.error(outOfMemory);
       return DONE;
     }
+    if (this.#engine.version < engineVersionMax && command.isLogged) {
+      const obstacle = this.obstacleTo(newestWithin(command, args));
+      if (obstacle !== undefined) {
+        origin.out.error(obstacle);
+        return DONE;
+      }
+    }
     if (!command.isPlain) this.#engine.budget.limitScriptPages(this.#engine.executor.scriptPagesMax);
     if (mayWait(command, args)) return this.#submitWaiting(request);
     const { executor } = this.#engine;
@@ -116,6 +125,10 @@ export class MemoryReplica implements Replica {
       this.#longWrite.begin(origin, slice);
     } else this.#longReads.add(origin, slice);
     return LATER;
+  }
+
+  obstacleTo({ since, what }: Requirement): string | undefined {
+    return since > this.#engine.version ? heldByMember(what, "this node") : undefined;
   }
 
   prefetch(db: number, bytes: Buffer, at: number, end: number): number {

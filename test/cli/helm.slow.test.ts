@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { describe, test } from "node:test";
 import { parseAllDocuments } from "yaml";
 import { readConfig } from "../../src/node/config.ts";
@@ -250,6 +251,20 @@ settings: { maxmemory: 1500000000, backup-interval: 1209600, tls-plain: no, tls-
       const finished = await apply("upgrade", "", "--reuse-values");
       assert.deepEqual(finished.secrets, rotated);
       assert.notDeepEqual(finished.metadata, rotating.metadata);
+
+      const holdAfter = async (...args: readonly string[]) => {
+        const { env } = (await apply("upgrade", "", ...args)).spec.containers[0]!;
+        const variables = env.filter(({ name }) => name.includes("ENGINE_VERSION"));
+        const environment = Object.fromEntries(variables.map(({ name, value }) => [name, value]));
+        return readConfig({ flags: {}, environment }).config.place.engineVersionHold;
+      };
+      const manual = readFileSync("docs/operations/upgrade.md", "utf8");
+      const [begin, end] = [...manual.matchAll(/^helm upgrade store deploy\/helm ([^#\n]+)/gm)].map(
+        ([, args]) => args!.trim().split(" "),
+      );
+      assert.equal(await holdAfter(...begin!), 11);
+      assert.equal(await holdAfter("--reuse-values", "--set", "settings.engine-version-max=null"), 11);
+      assert.equal(await holdAfter(...end!), undefined);
 
       const pods = "/api/v1/namespaces/default/pods";
       await server.call("PATCH", `${members}/status`, { status: { readyReplicas: 2 } });

@@ -8,7 +8,7 @@ import { Redis } from "ioredis";
 import { settingTypesPath, settingTypesSource } from "../../scripts/setting-types.ts";
 import { engineVersionMax } from "../../src/engine/version.ts";
 import { readConfig } from "../../src/node/config.ts";
-import { type NodeOptions, startNode } from "../../src/node/index.ts";
+import { type NodeOptions, startCluster, startNode } from "../../src/node/index.ts";
 import { silentLogger } from "../../src/platform/logger.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
@@ -52,6 +52,28 @@ test("engineVersionMax holds a node at that version, unless its data is newer", 
   assert.equal(await call(late, "GET", "key"), "value");
   await until(() => errors.length > 0);
   assert.match(errors.join(), /^n1: engine-version-max is \d+, but .* cannot be undone: remove the setting$/);
+});
+
+test("the process' KVORUM_ENGINE_VERSION_MAX holds nodes and clusters, unless they have their own value", async (t) => {
+  const held = engineVersionMax - 1;
+  process.env.KVORUM_ENGINE_VERSION_MAX = String(held);
+  t.after(() => delete process.env.KVORUM_ENGINE_VERSION_MAX);
+  const cases: [NodeOptions, number][] = [
+    [{}, held],
+    [{ memory: true }, held],
+    [{ environment: { KVORUM_MAXMEMORY: "1gb", KVORUM_ENGINE_VERSION_MAX: "" } }, held],
+    [{ environment: { KVORUM_ENGINE_VERSION_MAX: "0" } }, engineVersionMax],
+    [{ engineVersionMax: 0 }, engineVersionMax],
+  ];
+  for (const [options, version] of cases) {
+    await using node = await startNode(options);
+    assert.equal(await call(node, "HSET", "key", "field", "value"), 1);
+    assert.equal(node.replica.store.version, version);
+  }
+  await using cluster = await startCluster();
+  const first = cluster.members[0]!;
+  assert.equal(await call(first, "HSET", "key", "field", "value"), 1);
+  assert.match(String(await call(first, "KVORUM", "STATUS")), new RegExp(`,engine_version,${held},`));
 });
 
 test("every enabled port is exposed, and a disabled one names its setting", async () => {

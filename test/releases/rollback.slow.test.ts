@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { formatAddress } from "../../src/base/address.ts";
 import { KvClient } from "../../src/client/api/client.ts";
-import { engineVersionMax } from "../../src/engine/version.ts";
+import { engineVersionHoldMin, engineVersionMax, introducedIn } from "../../src/engine/version.ts";
 import { whileBlocked } from "../support/blocked-workers.ts";
 import { runKvorum } from "../support/command-line.ts";
 import { oldRelease, releases, requireRelease } from "../support/old-release.ts";
@@ -13,7 +13,9 @@ import { outputOf } from "../support/sharded-tools.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { until } from "../support/until.ts";
 
-const previous = releases.findLast(({ engineVersion }) => engineVersion < engineVersionMax)!;
+const earlier = releases.filter(
+  ({ engineVersion }) => engineVersion >= engineVersionHoldMin && engineVersion < engineVersionMax,
+);
 /** Hash tags in the first, second and last quarter of the slots. */
 const tags = ["{b}", "{c}", "{a}"];
 
@@ -81,11 +83,12 @@ async function checkData(client: KvClient, rounds: number): Promise<void> {
   }
 }
 
-/** Restores `backups` up to a time with the executable `restorer`, and checks the result with the previous release. */
+/** Restores `backups` up to a time with the executable `restorer`, and checks the result with the executable `reader`. */
 async function checkRestore(
   backups: string,
   { time, rounds, shards }: { time: string; rounds: number; shards: number },
   restorer: { program?: string },
+  reader: { program: string },
 ): Promise<void> {
   await using copy = new ShardedProcesses({ machines: 1, shards });
   const args = ["restore", backups, "--data", copy.directoryOf("n1"), "--until", time];
@@ -93,12 +96,18 @@ async function checkRestore(
   await until(async () => (await runKvorum(args, restorer)).code === 0, 500).catch(async () =>
     outputOf(await runKvorum(args, restorer)),
   );
-  await copy.startMachine("n1", shards, { program: oldRelease(previous.commit) }).sees(/serves on/);
+  await copy.startMachine("n1", shards, reader).sees(/serves on/);
   await using client = new KvClient(formatAddress(copy.addressOf()));
   await checkData(client, rounds);
 }
 
-for (const shards of [0, 2])
+for (const [previous, shards] of earlier.flatMap(
+  (release) =>
+    [
+      [release, 0],
+      [release, 2],
+    ] as const,
+))
   test(
     `engine-version-max lets a cluster ${shards > 0 ? "with" : "without"} shards return to ${previous.commit} under load`,
     requireRelease(previous.commit, "test/shards/version-hold.slow.test.ts checks the engine version"),
@@ -142,6 +151,7 @@ for (const shards of [0, 2])
         for (const id of ["n1", "n2"]) await restart(id, held);
         // The backup that n3 writes at its start then has the samples.
         await writeSamples(client);
+        if (previous.engineVersion < introducedIn.idempotentEntries) await checkWithheld(cluster);
         await restart("n3", held);
       });
 
@@ -167,8 +177,8 @@ for (const shards of [0, 2])
         async () => {
           await load.progress();
           const point = { rounds: load.rounds, time: new Date(Date.now() + 1).toISOString(), shards };
-          await checkRestore(backups, point, { program: old.program });
-          await checkRestore(backups, point, {});
+          const reader = { program: old.program };
+          for (const restorer of [reader, {}]) await checkRestore(backups, point, restorer, reader);
           // Without a target, only the scheduled backups are read.
           outputOf(await runKvorum(["restore", backups, "--data", join(folder.path, "newest")], old));
         },
@@ -207,4 +217,17 @@ async function untilStateChecked(cluster: ShardedProcesses, { host, port }: { ho
   const applied = await read("applied");
   await cluster.until(async () => (await read("state_check_index")) > applied);
   assert.equal(await read("state_repairs"), 0);
+}
+
+/** Checks that an upgraded member names the older one in a script's error, and that both store the same text. */
+async function checkWithheld(cluster: ShardedProcesses): Promise<void> {
+  const { host, port } = cluster.addressOf("n1");
+  using upgraded = await RawClient.connect(port, host);
+  const script = `local failure = redis.pcall('xinsert', KEYS[1], '1-0', 'field', 'value')
+    redis.call('set', KEYS[1], failure.err)
+    return failure`;
+  const session = Number(await upgraded.call("SESSION", "OPEN", 600_000));
+  const reply = await upgraded.call("SESSION", "ID", session, 1, 1, "EVAL", script, 1, "{b}failure");
+  assert.match(String(reply), /from script \('xinsert' needs a newer release than n3 runs/);
+  for (const id of cluster.founders) await untilStateChecked(cluster, cluster.addressOf(id));
 }

@@ -36,6 +36,7 @@ export function versionHoldOf(
       : [
           `The engine version is held at ${engineVersionMax} by ${setting}${canRollBack ? ", so members can return to the release of that version" : ""}.`,
           "To end the hold and finish the upgrade, remove that setting, and restart these members one at a time.",
+          "With Helm, run `helm upgrade` with --reuse-values --set settings.engine-version-max=0.",
         ];
   return { engineVersionMax, engineVersion, members, canRollBack, notes };
 }

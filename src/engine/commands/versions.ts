@@ -1,19 +1,19 @@
 import type { Arguments } from "../../protocol/arguments.ts";
+import type { Requirement } from "../../protocol/command-observer.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { forEachNested } from "../executor/nested-commands.ts";
+import { requirementOf } from "../executor/requirement.ts";
 import { commandsById } from "./index.ts";
 
 /**
  * Returns the highest engine version that `command` or a command nested in it needs, such as those of a
  * transaction. `what` names that command for an error.
  */
-export function newestWithin(command: Command, args: Arguments): { since: number; what: string } {
-  let newest = { since: sinceOf(command), what: command.fullName };
+export function newestWithin(command: Command, args: Arguments): Requirement {
+  let newest: Requirement = { since: sinceOf(command), what: command.fullName };
   forEachNested(command, args, (each, eachArgs) => {
-    if (sinceOf(each) > newest.since) newest = { since: sinceOf(each), what: each.fullName };
-    for (const { since, areIn } of [commandsById[each.id]?.newArguments ?? []].flat())
-      if (since > newest.since && areIn(eachArgs))
-        newest = { since, what: `${each.fullName} with these arguments` };
+    const requirement = requirementOf(each, eachArgs, commandsById[each.id]);
+    if (requirement.since > newest.since) newest = requirement;
   });
   return newest;
 }

@@ -8,6 +8,7 @@ import type { Served } from "../state/waiters/waiter-state.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
 import type { Branch } from "./branch.ts";
 import type { EngineCommand } from "./engine-command.ts";
+import type { Versions } from "./requirement.ts";
 
 /**
  * The context of a handler while it executes one command. The object is reused, so handlers must not retain
@@ -72,7 +73,9 @@ export interface Execution {
 export interface NestedExecutor {
   /** The steps of scripts, aborted transactions and `isCostly` commands since the caller reset this field. */
   costlySteps: number;
-  readonly table: { readonly commandsById: readonly ({ readonly allocates: unknown } | undefined)[] };
+  readonly table: {
+    readonly commandsById: readonly ((Versions & { readonly allocates: unknown }) | undefined)[];
+  };
   /** Tracks which IF/ELSE branch of the running transaction is executed. */
   readonly branch: Branch;
   /** Whether `command` is an engine command that the cluster's engine version supports. */

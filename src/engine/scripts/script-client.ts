@@ -13,6 +13,7 @@ import { exactTextOfNumber } from "../../lua/numbers/format.ts";
 import { Table } from "../../lua/table.ts";
 import type { Value } from "../../lua/value.ts";
 import { Arguments } from "../../protocol/arguments.ts";
+import type { Requirement } from "../../protocol/command-observer.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { isFieldExpiry } from "../../protocol/commands/families/types/hash.ts";
 import { originalName } from "../../protocol/commands/renames.ts";
@@ -21,6 +22,7 @@ import type { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { writeNumber, writeText } from "../../protocol/text-bytes.ts";
 import { stepsPerArgument, stepsPerCommand, stepsSavedByScript } from "../costs.ts";
 import type { Execution, NestedExecutor } from "../executor/execution.ts";
+import { requirementOf } from "../executor/requirement.ts";
 import { partialRefusal, slotRefusal } from "../executor/slot-check.ts";
 import { requestWork } from "../executor/work.ts";
 import { addsData } from "../executor/write-memory.ts";
@@ -72,6 +74,11 @@ export class ScriptClient {
    * script passes them on to its client.
    */
   readonly #countedErrors = new WeakSet<Table>();
+  /**
+   * The error of the script's last command that needs a later engine version. The script sees only the error, which
+   * is the same on all members and in all releases. Its client also gets an explanation.
+   */
+  #withheld: { readonly error: string; readonly requirement: Requirement } | undefined;
   #bytes: Buffer = allocateBuffer(retainedBytesMax);
   /** Whether the script's values and writes are charged to the same memory budget. */
   #sharesMemory = false;
@@ -110,6 +117,7 @@ export class ScriptClient {
     const error = this.#refusalOf(command);
     if (error !== "") {
       this.callerOut.observer?.onScriptRejection(command, error);
+      this.#noteFailure(error);
       return this.#counted(this.#refuse(error, values));
     }
     const { errors } = out;
@@ -119,6 +127,7 @@ export class ScriptClient {
       throw new OutOfMemory(`${Math.floor(out.limitBytes / 2 ** 20)} MiB of memory for one reply`);
     const failure = out.errors === errors ? undefined : out.buffer.toString("latin1", 1, out.length - 2);
     this.callerOut.observer?.onScriptCommand(command!, this.args, this.db, failure);
+    if (failure !== undefined) this.#noteFailure(failure);
     spendReduced(out.length >>> 2, out.length);
     // The encoded reply and its Lua value exist at the same time.
     allocateExternal(out.length);
@@ -134,6 +143,19 @@ export class ScriptClient {
   writeError(out: ReplyWriter, error: Value, text: string): void {
     if (error instanceof Table && this.#countedErrors.has(error)) out.countedError(text);
     else out.error(text);
+    if (this.#withheld !== undefined && text.includes(this.#withheld.error))
+      out.attributeError(this.#withheld.requirement);
+  }
+
+  /** Updates `#withheld` after the command in `args` has failed. */
+  #noteFailure(error: string): void {
+    const { args, state } = this;
+    if (state.version === engineVersionMax) return;
+    if (error === this.#withheld?.error) this.#withheld = undefined;
+    const command = findAnyCommand(args);
+    if (command === undefined || !arityFits(command, args.count) || isForbiddenById[command.id]) return;
+    const requirement = requirementOf(command, args, this.#executor.table.commandsById[command.id]);
+    if (requirement.since > state.version) this.#withheld = { error, requirement };
   }
 
   #counted(error: Table): Table {
@@ -152,7 +174,10 @@ export class ScriptClient {
     const refusal = this.#encode(values);
     if (refusal !== "") return refusal;
     const command = this.#find();
-    if (command === undefined) return "ERR Invalid command passed to redis.acl_check_cmd()";
+    if (command === undefined) {
+      this.#noteFailure(invalidCommandToCheck);
+      return invalidCommandToCheck;
+    }
     return (
       this.user === undefined || denialOf(this.user, command, this.args, this.state.version) === undefined
     );
@@ -164,11 +189,7 @@ export class ScriptClient {
    * it.
    */
   #find(): Command | undefined {
-    const top = findCommand(this.args);
-    const command =
-      top !== undefined && top.children.length > 0 && this.args.count > 1
-        ? findSubcommand(top, this.args)
-        : top;
+    const command = findAnyCommand(this.args);
     return command !== undefined && this.#executor.isDefined(command) ? command : undefined;
   }
 
@@ -275,6 +296,7 @@ export class ScriptClient {
   end(): void {
     if (this.#bytes.length > retainedBytesMax) this.#bytes = allocateBuffer(retainedBytesMax);
     this.isMemoryFull = false;
+    this.#withheld = undefined;
     this.callerOut = this.out;
     this.args.clear();
     this.args.release();
@@ -337,6 +359,14 @@ export class ScriptClient {
  */
 const valueTooLong = `TOO_LARGE an argument may have ${limits.valueBytesMax} bytes`;
 const commandTooLong = `TOO_LARGE a command may have ${limits.commandBytesMax} bytes`;
+
+const invalidCommandToCheck = "ERR Invalid command passed to redis.acl_check_cmd()";
+
+/** Returns the command or subcommand in `args`, whichever engine version it needs. */
+function findAnyCommand(args: Arguments): Command | undefined {
+  const top = findCommand(args);
+  return top !== undefined && top.children.length > 0 && args.count > 1 ? findSubcommand(top, args) : top;
+}
 
 /** Whether a number is a positive integer that `writeNumber` can write without creating a string. */
 function isShortInteger(value: number): boolean {

@@ -23,7 +23,10 @@ export interface PolicyOptions<Policy extends string> {
 export interface HostOptions {
   /** Receives the log messages; `console` is suitable. The default `loglevel` is then "info". */
   readonly logger?: Pick<Logger, "error" | "info" | "debug"> | undefined;
-  /** The variables from which to read further settings, such as `process.env`. By default none are read. */
+  /**
+   * The variables from which to read further settings, such as `process.env`. The process' `KVORUM_ENGINE_VERSION_MAX`
+   * is read even without it.
+   */
   readonly environment?: Readonly<Record<string, string | undefined>> | undefined;
 }
 

@@ -1,6 +1,7 @@
 import { ConfigError } from "../../settings/config-error.ts";
 import { suggestSetting } from "../../settings/suggestions.ts";
 import { type Setting, settings } from "../../settings/table.ts";
+import { type Environment, variablesOf } from "../../settings/variables.ts";
 import { type ConfigReading, readConfig } from "../config.ts";
 import { optionNameOf } from "./option-name.ts";
 import { type HostOptions, supervisorSettings } from "./options.ts";
@@ -50,9 +51,19 @@ export function readOptions(options: HostOptions, { defaults, fixed }: Overrides
   return readConfig({
     flags: { ...flags, ...fixed },
     flagSource: source,
-    environment,
+    environment: withVersionHold(environment),
     file: { entries, problems, warnings: [] },
   });
+}
+
+/**
+ * Adds the process' variables for `engine-version-max`, unless `environment` has its own. A node that ignored them would
+ * upgrade its data irreversibly.
+ */
+function withVersionHold(environment: Environment): Environment {
+  const names = variablesOf(settingsByName.get("engine-version-max")!.variable);
+  if (names.some((name) => environment[name])) return environment;
+  return { ...environment, ...Object.fromEntries(names.map((name) => [name, process.env[name]])) };
 }
 
 const logMethods = ["error", "info", "debug"] as const;

@@ -2,6 +2,7 @@ import { newestWithin } from "../../engine/commands/versions.ts";
 import type { Engine } from "../../engine/engine.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
+import type { Requirement } from "../../protocol/command-observer.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import type { Consensus } from "../consensus/consensus.ts";
 import { heldByMember, olderMember, releaseUnknown, versionNotRaised } from "../errors.ts";
@@ -51,15 +52,22 @@ export class VersionGate {
   /** Like `refusalOf`, for anything that needs engine version `version`. The error text calls it `what`. */
   refusalUntil(version: number, what: string): string | undefined {
     if (version <= this.#parts.engine.version) return "";
+    const obstacle = this.obstacleTo({ since: version, what });
+    if (obstacle !== undefined) return obstacle;
     const { roster, configuration } = this.#parts.consensus;
-    const { members } = configuration;
-    const older = members.find(({ id }) => (roster.engineVersionOf(id) ?? version) < version);
-    if (older !== undefined) return olderMember(what, older.id);
-    const holder = members.find(({ id }) => roster.engineVersionHoldOf(id) < version);
-    if (holder !== undefined) return heldByMember(what, holder.id);
-    const unreported = members.find(({ id }) => roster.engineVersionOf(id) === undefined);
+    const unreported = configuration.members.find(({ id }) => roster.engineVersionOf(id) === undefined);
     if (this.#mayWaitFor(unreported?.id ?? "")) return undefined;
     return unreported === undefined ? versionNotRaised(what) : releaseUnknown(what, unreported.id);
+  }
+
+  /** See `Replica.obstacleTo`. */
+  obstacleTo({ since, what }: Requirement): string | undefined {
+    const { roster, configuration } = this.#parts.consensus;
+    const { members } = configuration;
+    const older = members.find(({ id }) => (roster.engineVersionOf(id) ?? since) < since);
+    if (older !== undefined) return olderMember(what, older.id);
+    const holder = members.find(({ id }) => roster.engineVersionHoldOf(id) < since);
+    return holder && heldByMember(what, holder.id);
   }
 
   #mayWaitFor(missing: string): boolean {

@@ -3,7 +3,7 @@ import { isQuick } from "../../engine/commands/index.ts";
 import { forEachNested } from "../../engine/executor/nested-commands.ts";
 import { encodeArguments } from "../../engine/executor/transaction.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
-import { CommandObserver, type Slice } from "../../protocol/command-observer.ts";
+import { CommandObserver, type Requirement, type Slice } from "../../protocol/command-observer.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { execCommand } from "../../protocol/commands/table.ts";
 import { Invalidation } from "../../pubsub/invalidation.ts";
@@ -221,6 +221,13 @@ export class ClientObserver extends CommandObserver {
     if (tracker?.isOn) this.#trackKeys(tracker, command, args);
     if (this.#monitors.isActive)
       this.#monitors.show(command, args, { db, remoteAddress: "lua" }, this.#server.clock.wallMs());
+  }
+
+  override explain(requirement: Requirement): string {
+    const obstacle =
+      this.#server.replica.obstacleTo?.(requirement) ??
+      `'${requirement.what}' needs a newer release on all members: finish the upgrade`;
+    return ` (${obstacle.replace(/^ERR /, "")})`;
   }
 
   override wrapSlices(command: Command, args: Arguments, slice: Slice): Slice {

@@ -21,8 +21,9 @@ export function keepReply(
   out.hits += hits;
   out.misses += misses;
   if (from.observer.hasExceededBudget) out.observer?.onBudgetExceeded();
+  from.explainErrors(out.observer);
   // The reply exceeded the output limit of every client, so flag `out` to have the connection closed.
-  if (overflowed) out.overflowed = true;
-  else write(out, buffer, length);
+  if (from.overflowed) out.overflowed = true;
+  else write(out, from.buffer, from.length);
   from.clear();
 }

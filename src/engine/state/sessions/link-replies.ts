@@ -40,11 +40,14 @@ export class LinkReply {
     const { length, lentBytes, willBeCut } = out;
     // All members must store the same reply, however the writer of the link holds it.
     out.willBeCut = true;
+    out.isStored = true;
     const result = write(out);
+    out.isStored = false;
     out.willBeCut = willBeCut;
     const bytes = this.#text.length + out.length - length + out.lentBytes - lentBytes;
     const fits = !out.overflowed && bytes <= limits.sessionReplyBytesMax;
     this.#text = fits ? this.#text + out.textFrom(length) : undefined;
+    out.explainErrors(this.#client.observer);
     return result;
   }
 
