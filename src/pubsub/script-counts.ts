@@ -53,6 +53,12 @@ export class ScriptCounts implements LiveCounts {
   }
 
   changed(kind: TopicKind, name: string): void {
+    this.#compare(kind, name);
+    // No further script may come, and until an iterator is advanced, V8 retains every hash table that its Map has replaced.
+    if (this.#scan !== undefined) this.#continueScan(1);
+  }
+
+  #compare(kind: TopicKind, name: string): void {
     if (this.#scanned === undefined || name.length > limits.countedChannelBytesMax) return;
     const key = kind + name;
     const count = this.countOf(kind, name);
@@ -62,7 +68,7 @@ export class ScriptCounts implements LiveCounts {
   }
 
   takeUpdate(): readonly CountChange[] {
-    this.#continueScan();
+    this.#continueScan(limits.countUpdateBytes);
     const update: CountChange[] = [];
     let bytes = 0;
     for (const change of this.#unsent.values()) {
@@ -80,7 +86,7 @@ export class ScriptCounts implements LiveCounts {
     for (const change of update) {
       const [kind, name] = change;
       if (this.#inFlight.get(kind + name) === change) this.#inFlight.delete(kind + name);
-      this.changed(kind, name);
+      this.#compare(kind, name);
     }
   }
 
@@ -88,12 +94,12 @@ export class ScriptCounts implements LiveCounts {
     return this.#scanned === this.#replicated.own;
   }
 
-  #continueScan(): void {
+  #continueScan(bytesMax: number): void {
     if (!this.#isScanStarted) {
       this.#scanned = this.#replicated.own;
       this.#scan = this.#compareAll();
     }
-    for (let bytes = 0; this.#scan !== undefined && bytes < limits.countUpdateBytes; ) {
+    for (let bytes = 0; this.#scan !== undefined && bytes < bytesMax; ) {
       const { done, value } = this.#scan.next();
       if (done) this.#scan = undefined;
       else bytes += value;
@@ -105,7 +111,7 @@ export class ScriptCounts implements LiveCounts {
     for (const counts of [this.#replicated.own, this])
       for (const kind of topicKinds)
         for (const name of counts.names(kind)) {
-          this.changed(kind, name);
+          this.#compare(kind, name);
           yield name.length + bytesPerChange;
         }
   }

@@ -62,8 +62,11 @@ export class Tracking {
   copies = 0;
   /** Number of writes that have changed keys while a client was tracking, excluding expirations and evictions. */
   writes = 0;
-  /** Round-robin iterator that picks the next key to evict when the table is too large. */
-  #evictionCursor: Iterator<string> = this.#readers.keys();
+  /**
+   * Points to the oldest key, because a new iterator would first skip all deleted entries. It is dropped at each tick:
+   * until an iterator is advanced, V8 retains every hash table that its Map has replaced.
+   */
+  #evictionCursor: Iterator<string> | undefined;
   readonly #deferred: DeferredRead[] = [];
   #deferredBytes = 0;
   readonly prefixes: Prefixes = new Prefixes();
@@ -244,6 +247,7 @@ export class Tracking {
   tick(): void {
     if (this.trackers.size === 0) return;
     this.#evictExcess();
+    this.#evictionCursor = undefined;
     const hasLeader = this.#parts.hasLeader();
     if (this.#hadLeader && !hasLeader) this.#missedChanges();
     this.#hadLeader = hasLeader;
@@ -344,11 +348,10 @@ export class Tracking {
         tracker.sendInvalidation(message);
   }
 
-  /** Evicts one key from the table, invalidating it as if it had changed. */
+  /** Evicts the oldest key from the table, which must not be empty, invalidating it as if it had changed. */
   #evictOne(): void {
-    const { done, value } = this.#evictionCursor.next();
-    if (done) this.#evictionCursor = this.#readers.keys();
-    else this.#invalidate(value, undefined);
+    this.#evictionCursor ??= this.#readers.keys();
+    this.#invalidate(this.#evictionCursor.next().value, undefined);
   }
 
   /** Evicts keys above the memory limit, and above `tracking-table-max-keys` in batches, in case it was lowered. */
@@ -397,7 +400,7 @@ export class Tracking {
     this.#readers.clear();
     this.copies = 0;
     this.#readersBytes = 0;
-    this.#evictionCursor = this.#readers.keys();
+    this.#evictionCursor = undefined;
   }
 }
 

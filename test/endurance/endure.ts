@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { testSize } from "../support/test-size.ts";
-import { Clients, times } from "./clients.ts";
+import { Clients, type Command, succeed, times } from "./clients.ts";
 import { type LimitName, type Phase, type Sample, Site, type SiteOptions } from "./site.ts";
 
 /** A table, queue or budget that clients can fill. The case has to reach each of its `limits`. */
@@ -15,6 +15,18 @@ export interface Case extends SiteOptions {
   fill(clients: Clients): Promise<Filled>;
   /** Does the ordinary work of a short-lived client. Returns how much it used, in the unit of `Filled.amount`. */
   visit(clients: Clients): Promise<number>;
+  /**
+   * Commands that remove entries and add the same ones again, so that nothing is evicted. A table that stays full needs
+   * them, because `visit` only ever exercises it at its limit.
+   */
+  readonly reuse?: Reuse;
+}
+
+interface Reuse {
+  /** Prepares the connection. */
+  readonly setup?: readonly Command[];
+  /** Replaces `reusedPerRound` entries. */
+  readonly round: readonly Command[];
 }
 
 export interface Filled {
@@ -32,6 +44,9 @@ type Samples = ReadonlyMap<number, Sample>;
 
 const kib = 1024;
 const visitsMin = testSize(2_000, 20_000);
+export const reusedPerRound = 500;
+/** Together they replace far more entries than a full table has, and a leak of 8 bytes for each exceeds the noise. */
+const reuseRounds = 200;
 const concurrentVisits = 25;
 /** The growth in the second half of the traffic that is put down to V8. A closed connection that is kept adds several times as much. */
 const noiseBytes = 750 * kib;
@@ -69,6 +84,19 @@ export async function endure(one: Case, report: (line: string) => void): Promise
     if (problems.length === 0) break;
     assert.ok(attempt < 10, problems.join("\n"));
     await sleep(4_000);
+  }
+
+  assert.ok(one.reuse || !filled.remains, "a table that stays full needs `reuse`");
+  if (one.reuse) {
+    using clients = new Clients(site);
+    const { setup = [], round } = one.reuse;
+    const client = await clients.redis(...setup);
+    const repeat = async (phase: Phase, base?: Samples): Promise<Samples> => {
+      for (let i = 0; i < reuseRounds; i++) await succeed(client, round);
+      return measure(phase, base);
+    };
+    const before = await repeat("before-reuse");
+    assert.deepEqual(leaks(before, await repeat("after-reuse", before)), []);
   }
 
   const [again] = await whileFilled(site, one, continues);

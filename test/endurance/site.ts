@@ -34,7 +34,7 @@ export interface Probe {
 }
 
 /** When a case is measured: before it fills, at its limit, after that, and after each half of its traffic. */
-export type Phase = "fresh" | "full" | "released" | "half" | "end";
+export type Phase = "fresh" | "full" | "released" | "half" | "end" | "before-reuse" | "after-reuse";
 
 export interface Usage {
   /** The live heap, without compiled code. */

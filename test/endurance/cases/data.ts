@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { until } from "../../support/until.ts";
 import { type Clients, type Command, mib, succeed, times, untilRefused } from "../clients.ts";
-import type { Case } from "../endure.ts";
+import { type Case, reusedPerRound } from "../endure.ts";
 
 const value = "v".repeat(1_000);
 const limited = ["--maxmemory-scope", "data", "--maxmemory", "12mb"];
@@ -67,6 +67,16 @@ const cache: Case = {
     const key = `key:${clients.id}`;
     await clients.redis(...times(50, (i) => add(key, 0, i)), ["MGET", ...times(5, (i) => `${key}:${i}`)]);
     return 50;
+  },
+  reuse: {
+    round: times(
+      reusedPerRound,
+      (i) =>
+        [
+          ["SET", "hot", "v", "EX", 3_600],
+          ["DEL", "hot"],
+        ][i % 2]!,
+    ),
   },
 };
 

@@ -3,7 +3,7 @@ import { encodeRequest } from "../../../src/protocol/request-encoder.ts";
 import { RawClient } from "../../support/server/raw-client.ts";
 import { until } from "../../support/until.ts";
 import { type Clients, type Command, mib, succeed, times } from "../clients.ts";
-import type { Case } from "../endure.ts";
+import { type Case, reusedPerRound } from "../endure.ts";
 import { ports } from "../site.ts";
 
 const text = "m".repeat(500);
@@ -171,6 +171,7 @@ const shardRecords: Case = {
     );
     return 2 * key.length;
   },
+  reuse: { round: times(reusedPerRound, () => ["INCR", `${far}hot`]) },
 };
 
 export const memberCases: Case[] = [relay, forwarding, shardRecords];

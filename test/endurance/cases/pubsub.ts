@@ -3,7 +3,7 @@ import { limits } from "../../../src/base/limits.ts";
 import { encodeRequest } from "../../../src/protocol/request-encoder.ts";
 import { repeatWhile, until } from "../../support/until.ts";
 import { type Clients, mib, succeed, times, untilRefused } from "../clients.ts";
-import type { Case } from "../endure.ts";
+import { type Case, reusedPerRound } from "../endure.ts";
 
 async function staySubscribed(clients: Clients) {
   const subscriber = await clients.redis(["SUBSCRIBE", "news"]);
@@ -29,6 +29,8 @@ const subscriptions: Case = {
     client.send(encodeRequest(["UNSUBSCRIBE"]));
     await client.replies(long.length);
     const { length } = await untilRefused(client, /^-TOO_LARGE/, (i) => subscribe("all", i));
+    // One script begins a comparison of all subscriptions, but does not finish it.
+    await clients.redis(["EVAL", "return 1", 0]);
     return { amount: length };
   },
   async visit(clients) {
@@ -102,6 +104,8 @@ const prefixes: Case = {
   },
 };
 
+const hotKeys = times(reusedPerRound, (i) => `hot:${i}`);
+
 const tracking: Case = {
   name: "tracked keys",
   limits: { trackedBytesMax: 6 * mib },
@@ -119,6 +123,13 @@ const tracking: Case = {
     const client = await clients.redis(["HELLO", 3], ["CLIENT", "TRACKING", "ON"]);
     await succeed(client, [["EXISTS", "flags", ...times(300, (i) => `key:${clients.id}:${i}`)]]);
     return 301;
+  },
+  reuse: {
+    setup: [["CLIENT", "TRACKING", "ON"]],
+    round: [
+      ["EXISTS", ...hotKeys],
+      ["MSET", ...hotKeys.flatMap((key) => [key, "v"])],
+    ],
   },
 };
 

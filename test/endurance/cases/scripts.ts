@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { type Clients, mib, succeed, times, untilRefused } from "../clients.ts";
-import type { Case } from "../endure.ts";
+import { type Case, reusedPerRound } from "../endure.ts";
 
 /** About 2 KB of ordinary code, which differs for each name. */
 const body = (name: string) =>
@@ -52,6 +52,7 @@ const scripts: Case = {
     await client.call("EVAL", "return redis.error_reply(ARGV[1])", 0, `E${clients.id} failed`);
     return 3;
   },
+  reuse: { round: times(reusedPerRound, (i) => ["EVAL", `return ${i % 10}`, 0]) },
 };
 
 const libraries: Case = {
@@ -74,6 +75,7 @@ const libraries: Case = {
       );
     return 2;
   },
+  reuse: { round: times(reusedPerRound, () => ["FCALL", "own", 1, "own"]) },
 };
 
 export const scriptCases: Case[] = [scripts, libraries];
