@@ -50,6 +50,7 @@ export const slowLists: Readonly<Record<string, readonly string[]>> = {
     "test/transcripts/engine/replay.",
     // Earlier releases
     "test/releases/handover/short.",
+    "test/releases/runbook/short.",
     // The package, real processes and clients, and a browser
     "test/clients/failover.",
     "test/cluster/leader-death.",
