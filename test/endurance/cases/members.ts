@@ -171,7 +171,7 @@ const shardRecords: Case = {
     );
     return 2 * key.length;
   },
-  reuse: { round: times(reusedPerRound, () => ["INCR", `${far}hot`]) },
+  reuse: { round: times(reusedPerRound, (i) => ["EXISTS", `{b}${i % 4}`, "{f}second"]) },
 };
 
 export const memberCases: Case[] = [relay, forwarding, shardRecords];
