@@ -111,7 +111,7 @@ const readOnlyScript = (run: VirtualJobs, timeout: number): Promise<unknown> =>
 
 /** Requests that time out after 500 ms, and for how long the store may then be silent before that is an outage. */
 const timeouts: Record<string, [request: (run: VirtualJobs) => Promise<unknown>, silentMsMax: number]> = {
-  command: [(run) => write(run, 500), 1_000],
+  command: [(run) => write(run, 500), 3_000],
   script: [(run) => readOnlyScript(run, 500), 11_000],
   transaction: [
     (run) => run.core.runAll([{ kind: "write", words: ["INCR", "n"], convert: String }], { timeout: 500 }),

@@ -11,6 +11,9 @@ import { refusedByServer } from "../operations/outcome.ts";
 /** The longest wait of a job that keeps being refused. */
 const waitMsMax = 300_000;
 
+/** The longest time for which a store executes one command that is neither a script nor a transaction. */
+const commandMsMax = 3_000;
+
 /**
  * Handles the jobs whose handlers have failed because the store was full or unavailable. They wait in the store,
  * so that the worker can try other jobs, which frees memory. Any worker resumes them when writes succeed again.
@@ -44,8 +47,9 @@ export class RefusedJobs {
     if (cause === undefined) return undefined;
     if (this.#client.isOwnError(cause) && isRefusal(cause)) return cause;
     let failure = await this.#probe({ timeout: pollMs });
-    // The probe may only be waiting for the handler's own request, so it gets the client's usual timeout.
-    if (failure !== undefined && !isRefusal(failure) && mayRunLong(cause)) failure = await this.#probe();
+    // The probe may only be waiting for the handler's own request. A script gets the client's usual timeout to end.
+    if (failure !== undefined && !isRefusal(failure))
+      failure = await this.#probe(mayRunLong(cause) ? undefined : { timeout: commandMsMax - pollMs });
     // A full store does not explain a timeout, and BUSY means that the handler has filled the client's queue.
     const isUnrelated =
       failure !== undefined && (lacksSpace(failure) ? !lacksSpace(cause) : failure.code === "BUSY");
