@@ -1,4 +1,5 @@
 import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { Prng } from "../../../sim/prng.ts";
 import { engineVersionMax, introducedIn } from "../../../src/engine/version.ts";
 import {
@@ -12,7 +13,7 @@ import { SpawnedNode } from "../../support/server/spawned-node.ts";
 import { TemporaryFolder } from "../../support/temporary-folder.ts";
 import { clientOf } from "../clients.ts";
 import { JobWork } from "./job-work.ts";
-import { ConfigWork, ListWork, LockWork, StreamWork } from "./other-work.ts";
+import { ConfigWork, ListWork, LockWork, OutboxWork, StreamWork } from "./other-work.ts";
 import { downtimeMs, type Work } from "./work.ts";
 
 /** The commit of a release, or undefined for the working tree. */
@@ -33,7 +34,7 @@ export function declareHandovers(seeds: readonly number[]): void {
 }
 
 /**
- * The client and server of `from` do random work, and stop at a random step. Those of `to` then finish it on the same
+ * The client and server of `from` do random work, and stop at a random moment. Those of `to` then finish it on the same
  * data. The client of the running side, and that of the working tree, observe it before and after.
  */
 async function handOver(from: Side, to: Side, seed: number): Promise<void> {
@@ -42,7 +43,8 @@ async function handOver(from: Side, to: Side, seed: number): Promise<void> {
   const version = Math.min(engineVersionOf(from), engineVersionOf(to));
   const jobs = new JobWork(random, version >= introducedIn.idempotentEntries);
   const others = [ListWork, StreamWork, LockWork, ConfigWork].map((Kind) => new Kind(random));
-  const works: readonly Work[] = [jobs, ...others];
+  const outbox = new OutboxWork();
+  const works: readonly Work[] = [jobs, outbox, ...others];
 
   const observe = async (running: Side, node: SpawnedNode): Promise<void> => {
     for (const side of new Set([running, undefined])) {
@@ -61,6 +63,9 @@ async function handOver(from: Side, to: Side, seed: number): Promise<void> {
       if (random.chance(0.02)) await writer.call("SAVE");
     }
     await observe(from, first);
+    // The loop ends when the client is destroyed.
+    outbox.writeUntilStopped(writer).catch(() => {});
+    await sleep(random.below(100));
     await (random.chance(0.5) ? first.kill() : first.running.stop());
   } finally {
     writer.destroy();

@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import type { Prng } from "../../../sim/prng.ts";
 import type { KvClient, Turn } from "../../../src/client/index.ts";
+import { startWorker } from "../../client/workers.ts";
+import { until } from "../../support/until.ts";
 import { dayMs, hourMs, type Work } from "./work.ts";
 
 /** A list whose elements workers take with BLPOP. */
@@ -65,6 +67,44 @@ export class StreamWork implements Work {
       await task.done();
       if (this.#unfinished.size === 0) break;
     }
+  }
+}
+
+/** Transactions that each add a job and count it. The server stops while one is in flight. */
+export class OutboxWork implements Work {
+  #acknowledged = 0;
+  #sent = 0;
+
+  async step(client: KvClient): Promise<void> {
+    const number = ++this.#sent;
+    await client
+      .transaction()
+      .increment("outbox:count")
+      .add((keys) => keys.jobs("outbox").add(number))
+      .commit();
+    this.#acknowledged = number;
+  }
+
+  async writeUntilStopped(client: KvClient): Promise<never> {
+    for (;;) await this.step(client);
+  }
+
+  async observe(client: KvClient): Promise<void> {
+    const count = Number(await client.get("outbox:count"));
+    assert.ok(count >= this.#acknowledged && count <= this.#sent, `${count} of ${this.#sent} transactions`);
+    assert.equal((await client.jobs("outbox").size()) + (await client.list("outbox:sent").size()), count);
+  }
+
+  async finish(client: KvClient): Promise<void> {
+    await using _ = startWorker<number>(client, "outbox", (job) =>
+      job.done((tx) => tx.add((keys) => keys.list("outbox:sent").push(job.payload))),
+    );
+    await until(async () => (await client.jobs("outbox").size()) === 0);
+    const sent = await client.list("outbox:sent").range();
+    assert.deepEqual(
+      sent,
+      Array.from(sent, (_, i) => String(i + 1)),
+    );
   }
 }
 
