@@ -83,6 +83,25 @@ test("a redirected WATCH aborts the transaction in its pipeline, and no later on
   assert.equal((await repeating(`WATCH n; ${increment}`)).at(-1), "2");
 });
 
+test("after a redirected WATCH, a follower executes no transaction that writes, as in Redis Cluster", async () => {
+  await using run = await start("follower", moved);
+  const send = run.node.connect();
+  const increase = "MULTI; EVAL return(redis.call('INCR','n')) 0; EXEC";
+  for (const [transaction, reply] of [
+    [increment, "-EXECABORT"],
+    [increase, "-EXECABORT"],
+    ["MULTI; FLUSHDB; EXEC", "-EXECABORT"],
+    ["MULTI; PING; EXEC", "PONG"],
+  ] as const) {
+    assert.deepEqual(await send("WATCH n"), ["-MOVED"]);
+    assert.equal((await send(transaction)).at(-1), reply, transaction);
+  }
+  assert.equal((await send(increase)).at(-1), "1");
+  await send("WATCH n");
+  await run.transferTo("n1");
+  assert.equal((await send(increase)).at(-1), "2");
+});
+
 test("a redirected WATCH aborts a transaction that arrives before the reply is sent", async () => {
   await using run = await start("follower", moved);
   const send = run.node.connect();
@@ -103,14 +122,16 @@ test("no redirect ends a failure of WATCH that clients do not retry", async () =
   for (const send of clients) assert.equal((await send(increment)).at(-1), "-EXECABORT");
 });
 
-for (const [redirect, expected] of [
-  ["moved", "1"],
-  ["forward", "-EXECABORT"],
+for (const [redirect, greeting, expected] of [
+  ["moved", "PING", "1"],
+  ["forward", "CLUSTER SLOTS", "1"],
+  ["forward", "PING", "-EXECABORT"],
 ] as const)
-  test(`a WATCH that fails in an outage gives ${expected} after another leader, with redirect ${redirect}`, async () => {
+  test(`a WATCH that fails in an outage gives ${expected} after another leader, with redirect ${redirect} and ${greeting}`, async () => {
     await using run = await start("leader", { redirect });
     const { cluster, node } = run;
     const [staying, leaving] = [node.connect(), node.connect()];
+    await leaving(greeting);
     // n1 is elected again, because n2 cannot ask for votes.
     cluster.loses = () => true;
     for (const send of [staying, leaving]) assert.deepEqual(await send("WATCH n"), ["-CLUSTERDOWN"]);

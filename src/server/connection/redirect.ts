@@ -54,9 +54,12 @@ export function recordRefusedWatch({ state }: ClientContext, error: string, isFr
  * repeats it there, and may not use its connection to this member until the leadership returns.
  */
 export function redirectFailedWatches({ replica, clients }: ServerContext): void {
-  if (replica.leads || !replica.status?.leaderId) return;
-  for (const { state, isWaiting } of clients.values())
-    if (state.hasClusterSemantics && !isWaiting) state.watched.redirect();
+  if (replica.leads) return;
+  for (const client of clients.values()) {
+    const { watched, hasClusterSemantics, isClusterAware } = client.state;
+    if (watched.isComplete || client.isWaiting || !(hasClusterSemantics || isClusterAware)) continue;
+    if (replica.status?.leaderId) watched.redirect();
+  }
 }
 
 /** Returns the error for a subcommand of CLUSTER that reads keys, if this node is not a cluster; otherwise "". */

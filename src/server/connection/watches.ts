@@ -17,6 +17,8 @@ export class Watches {
   isLastMissing = false;
   /** Called after `clear` has removed keys. */
   onClear: (() => void) | undefined;
+  /** Whether the last WATCH was redirected in an earlier pipeline, and so no longer counts as failed. */
+  wasRedirected = false;
   #isEarlierMissing = false;
   /** Where a cluster client repeats a failed WATCH by itself. It is "nowhere" after an error such as NOPERM. */
   #retry: "anywhere" | "elsewhere" | "nowhere" = "anywhere";
@@ -62,12 +64,20 @@ export class Watches {
   begin(): void {
     this.#isEarlierMissing ||= this.isLastMissing;
     this.isLastMissing = true;
+    this.wasRedirected = false;
     if (this.#retry === "elsewhere") this.#retry = "anywhere";
   }
 
   /** Records that a cluster client would repeat a failed WATCH at another member. No WATCH may be outstanding. */
   redirect(): void {
     if (!this.isComplete && this.#retry === "anywhere") this.#retry = "elsewhere";
+  }
+
+  /** Called when a pipeline has ended and its replies are sent. The client repeats a redirected WATCH at another member. */
+  endPipeline(): void {
+    if (!this.isRedirected) return;
+    this.clear();
+    this.wasRedirected = true;
   }
 
   /** Records that WATCH has got an error that no client retries by itself. */
@@ -128,6 +138,7 @@ export class Watches {
     this.isLastMissing = false;
     this.#isEarlierMissing = false;
     this.#retry = "anywhere";
+    this.wasRedirected = false;
     if (this.#keys.size === 0) return;
     if (this.#missingKeys !== undefined)
       for (const watched of this.#keys.values()) this.#missingKeys.delete(watched);
