@@ -37,8 +37,12 @@ export function noServer(failures: readonly ConnectionError[]): ConnectionError 
   const reasons = failures.map(({ message }) => message).join("; ");
   if (first?.code !== "UNREACHABLE")
     return failures.length === 1 ? first! : new ConnectionError("UNREACHABLE", reasons);
-  const advice = isUntrustedCertificate(reasons)
-    ? "specify the CA certificate with --tls-ca FILE"
-    : "if the node has stopped, start it again with the same data directory and settings; if it is elsewhere, specify its address with --connect HOST:PORT";
-  return new ConnectionError("UNREACHABLE", `${reasons}; ${advice}`);
+  return new ConnectionError("UNREACHABLE", `${reasons}; ${adviceFor(reasons)}`);
+}
+
+function adviceFor(reasons: string): string {
+  if (isUntrustedCertificate(reasons)) return "specify the CA certificate with --tls-ca FILE";
+  if (reasons.includes("certificate has expired"))
+    return "replace the expired certificate file, which needs no restart";
+  return "if the node has stopped, start it again with the same data directory and settings; if it is elsewhere, specify its address with --connect HOST:PORT";
 }
