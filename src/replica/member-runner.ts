@@ -316,7 +316,7 @@ export class MemberRunner implements SnapshotInstaller {
       const hold = this.member.consensus.roster.engineVersionHoldOf(directory.identity.nodeId);
       if (version > hold)
         logger.error(
-          `engine-version-max is ${hold}, but the data already has engine version ${version}, so that upgrade cannot be undone: remove the setting`,
+          `engine-version-max is ${hold}, but the data already has engine version ${version}, so that upgrade cannot be undone: set it to ${version} to keep that version, or remove it`,
         );
     }
     if (version <= this.#loggedVersion) return;

@@ -51,7 +51,10 @@ test("engineVersionMax holds a node at that version, unless its data is newer", 
   await using late = await startNode({ data, logger, engineVersionMax: held });
   assert.equal(await call(late, "GET", "key"), "value");
   await until(() => errors.length > 0);
-  assert.match(errors.join(), /^n1: engine-version-max is \d+, but .* cannot be undone: remove the setting$/);
+  assert.match(
+    errors.join(),
+    /^n1: engine-version-max is \d+, but .* cannot be undone: set it to \d+ .* or remove it$/,
+  );
 });
 
 test("the process' KVORUM_ENGINE_VERSION_MAX holds nodes and clusters, unless they have their own value", async (t) => {

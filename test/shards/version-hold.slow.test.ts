@@ -54,7 +54,7 @@ test("one member holds the engine version until it restarts without the setting,
   for (const id of ["n3", "n4"]) assert.equal(String(await callAt(cluster, id, "GET", "key")), "value");
   assert.match(
     outputOf(await runAt(cluster, "n1", "status")),
-    /The upgrade cannot be undone: .* on n3, n4 is/,
+    /The upgrade to .* cannot be undone, .* on n3, n4 is/,
   );
 });
 
@@ -71,5 +71,5 @@ test("a shard that has been upgraded is not merged into one that is held", async
   });
   assert.equal(progress.phase, "canceled");
   assert.match(JSON.stringify(progress), /shard 0 has a lower engine version than shard 1/);
-  assert.match(outputOf(await runAt(cluster, "n1", "status")), /The upgrade cannot be undone/);
+  assert.match(outputOf(await runAt(cluster, "n1", "status")), /The upgrade to .* cannot be undone/);
 });

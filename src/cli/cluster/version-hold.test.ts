@@ -28,3 +28,11 @@ test("a rollback is not promised if a shard is above the hold or unreachable", (
     assert.doesNotMatch(notes.join(), /can return/);
   }
 });
+
+test("a hold below the version of the data says which release it still allows", () => {
+  const { notes } = versionHoldOf([shard({ ...held, engineVersion: 11 })])!;
+  assert.match(
+    notes.join("\n"),
+    /11 cannot be undone.* readable by the release of version 11.\nTo end the hold/,
+  );
+});

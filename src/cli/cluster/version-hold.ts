@@ -27,16 +27,12 @@ export function versionHoldOf(
   const isKnown = shards.every((shard) => "status" in shard);
   const canRollBack = isKnown && engineVersion <= engineVersionMax;
   const setting = `engine-version-max on ${members.join(", ")}`;
-  const notes =
+  const notes = [
     engineVersion > engineVersionMax
-      ? [
-          `The upgrade cannot be undone: the data has engine version ${engineVersion}, although ${setting} is ${engineVersionMax}.`,
-          "Remove that setting, and restart these members one at a time.",
-        ]
-      : [
-          `The engine version is held at ${engineVersionMax} by ${setting}${canRollBack ? ", so members can return to the release of that version" : ""}.`,
-          "To end the hold and finish the upgrade, remove that setting, and restart these members one at a time.",
-          "With Helm, run `helm upgrade` with --reuse-values --set settings.engine-version-max=0.",
-        ];
+      ? `The upgrade to engine version ${engineVersion} cannot be undone, although ${setting} is ${engineVersionMax}. The setting only keeps the data readable by the release of version ${engineVersion}.`
+      : `The engine version is held at ${engineVersionMax} by ${setting}${canRollBack ? ", so members can return to the release of that version" : ""}.`,
+    "To end the hold and finish the upgrade, remove that setting, and restart these members one at a time.",
+    "With Helm, run `helm upgrade` with --reuse-values --set settings.engine-version-max=0.",
+  ];
   return { engineVersionMax, engineVersion, members, canRollBack, notes };
 }
