@@ -68,8 +68,8 @@ export const applications: readonly Mutant[] = [
     rule: "An element that is put back never revives its key (src/engine/state/returns/README.md).",
     foundBy: ["simulator"],
     file: "engine/state/returns/source-keys.js",
-    right: "fallback: dropped(route.fallback)",
-    wrong: "fallback: route.fallback",
+    right: "? dropped(route.fallback)",
+    wrong: "? route.fallback",
   },
   {
     name: "disconnect-logged-late",

@@ -191,7 +191,10 @@ const replayRules = {
   idempotentEntries: 11,
 
   // Release 0.6.0
-  /** If a key is renamed or moved and then removed, popped elements are put back under its first name, unless that was deleted too. */
+  /**
+   * If a key is renamed or moved and then removed, popped elements are put back under its first name, unless that was removed
+   * too. They expire only by their own TTL, not with another collection of that name.
+   */
   fallbackReturns: 12,
 } as const;
 

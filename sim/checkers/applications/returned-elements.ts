@@ -46,6 +46,9 @@ const deletions = [
   ["RENAME Q Q:new", "DEL Q"],
   ["RENAME Q Q:new", "DEL Q", "DEL Q:new"],
   ["RENAME Q Q:new", "DEL Q:new", "UNLINK Q"],
+  ["RENAME Q Q:new", "ZUNIONSTORE Q 1 Q:none", "DEL Q:new"],
+  ["RENAME Q Q:new", "SET Q text", "GETDEL Q", "DEL Q:new"],
+  ["RENAME Q Q:new", "LTRIM Q 1 0", "DEL Q:new"],
   ["SET Q text", "GETDEL Q"],
   ["ZUNIONSTORE Q 1 Q:none"],
 ];

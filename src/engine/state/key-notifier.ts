@@ -1,8 +1,9 @@
+import { hasExpired } from "../storage/keys/apply-context.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
 import type { KeyObserver } from "../storage/keys/shared.ts";
-import { bytesOf, keyLength, keyStart } from "../storage/memory/record.ts";
+import { bytesOf, deadlineOf, keyLength, keyStart } from "../storage/memory/record.ts";
 import { readKeyOf } from "../storage/memory/record-key.ts";
-import { kindOf, kinds } from "../storage/trees/head.ts";
+import { kindOf, kinds, typeOf } from "../storage/trees/head.ts";
 import { Span } from "../storage/trees/item.ts";
 import type { Changes } from "./changes.ts";
 import type { History } from "./history/history.ts";
@@ -82,8 +83,13 @@ export class KeyNotifier implements KeyObserver {
   }
 
   discarding(handle: number): void {
-    const { db, arena } = this.#keyspace;
-    if (this.#returns.isTracking) this.#returns.discarded(db, readKeyOf(arena, handle, key));
+    if (!this.#returns.isTracking) return;
+    const { db, arena, context } = this.#keyspace;
+    readKeyOf(arena, handle, key);
+    // Writing a string is not reported, so its removal must drop the elements of the key that it has overwritten.
+    if (typeOf(arena, handle) !== kinds.string && hasExpired(context, deadlineOf(arena, handle)))
+      this.#returns.expired(db, key);
+    else this.#returns.discarded(db, key);
   }
 
   removing(handle: number, isExpired: boolean): void {

@@ -140,6 +140,8 @@ test("after the elements are put back, the data is as if no worker had been conn
   }
 });
 
+const inOtherDatabase = (name: string): string => `${1 - Number(name[0])} ${name[2]}`;
+
 /** Where absent elements belong, as a database and a key, and their TTL in seconds, which is 0 once it has run out. Each name is undefined once it is deleted. */
 class Whereabouts {
   name: string | undefined = "0 q";
@@ -148,25 +150,30 @@ class Whereabouts {
   firstTtl = -1;
 
   move(from: string, to: string): void {
-    if (this.name === from) this.name = to;
+    if (this.name !== from) return;
+    this.name = to;
     if (this.name === this.firstName) this.firstTtl = this.ttl;
   }
 
-  remove(name: string): void {
-    if (this.name !== name) return;
-    if (name === this.firstName || this.firstTtl === 0) this.firstName = undefined;
-    [this.name, this.ttl] = [this.firstName, this.firstTtl];
+  swap(): void {
+    [this.name, this.firstName] = [this.name, this.firstName].map((name) => name && inOtherDatabase(name));
   }
 
   delete(name: string): void {
     if (this.firstName === name) this.firstName = undefined;
-    this.remove(name);
+    this.#fallBack(name);
   }
 
   expire(name: string, ttl: number): void {
     if (this.name === name) this.ttl = ttl;
     if (this.firstName === name && this.firstTtl !== 0) this.firstTtl = ttl;
-    if (ttl === 0) this.remove(name);
+    if (ttl === 0) this.#fallBack(name);
+  }
+
+  #fallBack(name: string): void {
+    if (this.name !== name) return;
+    if (name === this.firstName || this.firstTtl === 0) this.firstName = undefined;
+    [this.name, this.ttl] = [this.firstName, this.firstTtl];
   }
 }
 
@@ -230,29 +237,27 @@ test("elements follow their key, and return under its first name once it is remo
     const rename = (name: string): void => {
       const to = random.pick(names.filter((each) => each[0] === name[0] && each !== name));
       const reply = write(name, `${random.pick(["RENAME", "RENAMENX"])} K ${to[2]}`);
-      if (reply === "OK") model.remove(to);
+      if (reply === "OK" && model.name !== name) model.delete(to);
       if (reply === "OK" || reply === "1") model.move(name, to);
     };
-    const inOtherDatabase = (name: string): string => `${1 - Number(name[0])} ${name[2]}`;
     const moves = [
       rename,
       rename,
       rename,
       (name: string) =>
         write(name, `MOVE K ${1 - Number(name[0])}`) === "1" && model.move(name, inOtherDatabase(name)),
-      (name: string) =>
-        write(name, "SWAPDB 0 1") && model.name && model.move(model.name, inOtherDatabase(model.name)),
+      (name: string) => write(name, "SWAPDB 0 1") && model.swap(),
     ];
     const removals = [
       (name: string) => write(name, random.pick(["DEL K", "UNLINK K"])) && model.delete(name),
-      (name: string) => write(name, random.pick([clear, "SORT missing STORE K"])) && model.remove(name),
-      (name: string) => write(name, "SET K text") && write(name, "GETDEL K") && model.remove(name),
+      (name: string) => write(name, random.pick([clear, "SORT missing STORE K"])) && model.delete(name),
+      (name: string) => write(name, "SET K text") && write(name, "GETDEL K") && model.delete(name),
       (name: string) =>
-        runAt(name, "EXISTS K") === "1" && write(name, "KVORUM EVICT ALLKEYS K") && model.remove(name),
+        runAt(name, "EXISTS K") === "1" && write(name, "KVORUM EVICT ALLKEYS K") && model.delete(name),
       (name: string) => {
         write(name, "PEXPIRE K 1");
         clients.engine.now += 2;
-        engine.advance(clients.engine.now, 10);
+        engine.advance(clients.engine.now, random.pick([0, 10]));
         model.expire(name, 0);
       },
       (name: string) => {
@@ -272,8 +277,8 @@ test("elements follow their key, and return under its first name once it is remo
 
     let isAbsent = true;
     for (let step = 0; step < 10 && isAbsent && model.name !== undefined; step++) {
-      const name = random.pick([model.name, model.name, "0 q", random.pick(names)]);
-      const isRenamed = model.name !== "0 q";
+      const name = random.pick([model.name, model.name, model.firstName ?? "0 q", random.pick(names)]);
+      const isRenamed = model.name !== model.firstName;
       random.pick(random.pick([moves, others, isRenamed || random.chance(0.2) ? removals : moves]))(name);
       if (random.chance(0.25)) isAbsent = advance();
     }

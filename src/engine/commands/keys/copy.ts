@@ -13,7 +13,7 @@ import {
   valueLength,
   valueStart,
 } from "../../storage/memory/record.ts";
-import { mayHaveFieldTtls } from "../../storage/trees/head.ts";
+import { kinds, mayHaveFieldTtls, typeOf } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
 import type { TreeCopy } from "../../structures/collections/tree-copy.ts";
 import { readArgument } from "../shared/arguments.ts";
@@ -46,7 +46,7 @@ export function renameRecord(x: Execution, handle: number, key: number): void {
     keyspace.expiring.enter(copy);
   }
   const owner = leaseOf(x);
-  movePopped(x, keyspace, key);
+  movePopped(x, source, keyspace, key);
   keyspace.removeRecord(source);
   if (owner !== undefined) x.state.leases.attach(x.db, readArgument(x, key, renamed), owner);
 }
@@ -59,14 +59,16 @@ export function leaseOf({ args, db, keyspace }: Execution): LeaseId | undefined 
   return keyspace.leases.ownerOf(db, args.bytes, args.start[1]!, args.end[1]!);
 }
 
-/** Called before RENAME or COPY … REPLACE writes its second key in database `target`, whether or not that exists. */
-export function overwriteSecondKey({ args }: Execution, target: Keyspace): void {
-  target.observer.overwriting(args.bytes, args.start[2]!, args.end[2]!);
-}
-
-/** Lets the elements that were popped from the command's first key return to argument `key` in database `target`. */
-export function movePopped(x: Execution, target: Keyspace, key: number): void {
-  if (x.state.returns.isTracking) x.state.returns.moved(placeAt(x, 1), placeOf(target.db, spanOf(x, key)));
+/**
+ * Lets the elements that were popped from the command's first key, whose record is `source`, return to argument `key` in
+ * database `target`.
+ */
+export function movePopped(x: Execution, source: number, target: Keyspace, key: number): void {
+  const { returns } = x.state;
+  if (!returns.isTracking) return;
+  returns.moved(placeAt(x, 1), placeOf(target.db, spanOf(x, key)));
+  // The string has overwritten any queue of that name, so no element may fall back to it.
+  if (typeOf(x.keyspace.arena, source) === kinds.string) returns.discarded(x.db, spanOf(x, 1));
 }
 
 const renamed: Span = new Span();

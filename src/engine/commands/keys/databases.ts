@@ -17,8 +17,7 @@ import { countOwnKeys } from "../shard/slot-keys.ts";
 import { readArgument, readDatabase, sameArguments } from "../shared/arguments.ts";
 import { databaseOutOfRange, reject, sameObjects, syntaxError } from "../shared/errors.ts";
 import { findKey, readKey } from "../shared/lookup.ts";
-import { removeRecord } from "../shared/values.ts";
-import { copyRecord, leaseOf, movePopped, overwriteSecondKey } from "./copy.ts";
+import { copyRecord, leaseOf, movePopped } from "./copy.ts";
 
 /** Commands on whole databases, or on keys in two of them. */
 export const databaseCommands: EngineCommands = {
@@ -73,7 +72,7 @@ function copyTo(x: Execution, target: Keyspace, replaces: boolean): void {
 }
 
 function finishReplace(x: Execution, source: number, target: Keyspace, trees: TreeCopy): void {
-  overwriteSecondKey(x, target);
+  target.observer.overwriting(x.args.bytes, x.args.start[2]!, x.args.end[2]!);
   finishCopy(x, source, target, trees);
 }
 
@@ -98,8 +97,8 @@ function move(x: Execution): void {
 function finishMove(x: Execution, source: number, target: Keyspace, trees: TreeCopy): void {
   copyRecord(x, source, target, 1, trees);
   const owner = leaseOf(x);
-  movePopped(x, target, 1);
-  removeRecord(x, source);
+  movePopped(x, source, target, 1);
+  x.keyspace.removeEmptied(source);
   if (owner !== undefined) x.state.leases.attach(target.db, readArgument(x, 1, moved), owner);
   x.out.integer(1);
 }

@@ -1,13 +1,13 @@
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
-import { spanOf } from "../../state/waiters/waiter.ts";
+import { placeAt, spanOf } from "../../state/waiters/waiter.ts";
 import { valueTypeOf } from "../../types/index.ts";
 import { sameArguments } from "../shared/arguments.ts";
 import { noSuchKey } from "../shared/errors.ts";
 import { findKey, readKey } from "../shared/lookup.ts";
 import { inspectKey } from "../shared/peek.ts";
 import { removeRecord } from "../shared/values.ts";
-import { overwriteSecondKey, renameRecord } from "./copy.ts";
+import { renameRecord } from "./copy.ts";
 
 const renames = {
   since: 1,
@@ -88,7 +88,8 @@ function rename(x: Execution): void {
     return;
   }
   if (!sameArguments(x, 1, 2)) {
-    overwriteSecondKey(x, x.keyspace);
+    const { returns } = x.state;
+    if (returns.isTracking) returns.discarded(x.db, spanOf(x, 2), placeAt(x, 1));
     renameRecord(x, source, 2);
   }
   x.out.ok();

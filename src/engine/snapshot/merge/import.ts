@@ -105,6 +105,7 @@ function update(state: State, body: Buffer, revision: number): void {
   body.copy(record, key.length, location.keyTo);
   viewOf(record).setUint32(key.length + 1, countOf(arena, handle), true);
   if (mayHaveFieldTtls(arena, handle)) keyspace.expiring.leave(handle);
+  keyspace.observer.discarding(handle);
   keyspace.removeRecord(handle);
   keyspace.restore(metadata, record, 0, key.length, record.length);
 }

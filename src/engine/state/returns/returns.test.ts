@@ -42,7 +42,21 @@ for (const [lines, left] of [
   [["LPOP q", "ZUNIONSTORE q 1 missing"], "[]"],
   [["LPOP q", "EVAL redis.call('restore','q',0,redis.call('dump','other')) 0"], '["o"]'],
   [["LPOP q", "SWAPDB 0 0", "COPY q r"], '["a"]'],
-  [["RENAME q r", "RENAME other q", "DEL r"], '["a", "o"]'],
+  [["RENAME q r", "RENAME other q", "DEL r"], '["o"]'],
+  [["RENAME q r", "DEL r", "RENAME other q"], '["o"]'],
+  [["RENAME q r", "RENAMENX other q", "DEL r"], '["a", "o"]'],
+  [["RENAME q r", "LTRIM q 1 0", "DEL r"], "[]"],
+  [["RENAME q r", "SET q text", "GETDEL q", "DEL r"], "[]"],
+  [["SET q text", "RENAME q r", "DEL r"], "[]"],
+  [["RENAME q r", "RENAME r q", "RENAME q r", "DEL r"], '["a"]'],
+  [["RENAME q r", "DEL r", "RPUSH q c", "RENAME q r", "DEL r"], '["a"]'],
+  [["RENAME q r", "RPUSH q c", "RENAME q r", "DEL r"], '["a"]'],
+  [["RENAME q r", "RPUSH q c", "MOVE q 1", "DEL r"], '["a"]'],
+  [["RENAME q r", "FLUSHDB"], "[]"],
+  [["RENAME q r", "SWAPDB 0 1", "FLUSHALL"], "[]"],
+  [["SWAPDB 0 1", "EVAL redis.call('select',1)redis.call('flushdb') 0"], "[]"],
+  [["RENAME q r", "SWAPDB 0 1", "EVAL redis.call('select',1)redis.call('del','r') 0"], "[]"],
+  [["RENAME q r", "SWAPDB 0 1", "EVAL redis.call('select',1)redis.call('del','r') 0", "SWAPDB 0 1"], '["a"]'],
   [["RENAME q r", "RPUSH q c", "RENAME q s", "DEL r s"], '["a"]'],
   [["RENAME q r", "LREM r 0 a", "DEL r"], "[]"],
   [["RENAME q r", "DEL r q"], "[]"],
@@ -56,6 +70,22 @@ for (const [lines, left] of [
     leave();
     assert.equal(run("LRANGE q 0 -1"), left);
   });
+
+for (const [lines, left] of [
+  [["PEXPIRE other 5", "RENAMENX other q"], '["a"]'],
+  [["SET q text PX 5"], "[]"],
+] as const)
+  for (const order of ["before", "after"])
+    test(`after ${lines.join(", ")}, removing the expired first name ${order} the renamed key leaves ${left}`, () => {
+      const { engine, run, block } = start();
+      const leave = block("BLPOP q 0");
+      for (const line of ["RPUSH other o", "RPUSH q a b", "RENAME q r", ...lines]) run(line);
+      engine.advance(engine.now + 10, order === "before" ? 10 : 0);
+      run("DEL r");
+      engine.advance(engine.now, 10);
+      leave();
+      assert.equal(run("LRANGE q 0 -1"), left);
+    });
 
 test("a moved element stays in the destination if it was removed from the source", () => {
   const { run, block } = start();

@@ -4,7 +4,7 @@ import type { EngineRules } from "../../version.ts";
 import { RowKey } from "../tables/row-key.ts";
 import { type Tables, tables } from "../tables/tables.ts";
 import { ExpiringRows } from "./expiring-rows.ts";
-import { databaseOf, inDatabase, type Place, placeOf } from "./place.ts";
+import { databaseOf, type Place, placeOf } from "./place.ts";
 import { ReturnedElements } from "./returned-elements.ts";
 import { type Route, SourceKeys } from "./source-keys.ts";
 import { SourceRecords } from "./source-records.ts";
@@ -90,16 +90,25 @@ export class Returns {
     for (const sources of this.#both) sources.delete((place) => place === name, name);
   }
 
-  /** Called when a key is overwritten or cleared, or removed for another reason than that its last element was removed. */
-  discarded(db: number, key: Span): void {
+  /**
+   * Called when a key is overwritten, cleared or removed with its elements. RENAME passes its `source`, because a key that
+   * gets its first name back does not delete that name.
+   */
+  discarded(db: number, key: Span, source?: Place): void {
     if (!this.#parts.rules.guardedReturns) return;
     const name = placeOf(db, key);
-    for (const sources of this.#both) sources.discard((place) => place === name, name);
+    for (const sources of this.#both) sources.delete((place) => place === name, name, source);
+  }
+
+  /** Called when an expired collection is removed. From `introducedIn.fallbackReturns`, only a pop's own expiry time counts. */
+  expired(db: number, key: Span): void {
+    if (!this.#parts.rules.fallbackReturns) this.discarded(db, key);
   }
 
   /** Called by RENAME and MOVE, after they have written the destination and before they remove the source. */
   moved(from: Place, to: Place): void {
-    this.#move((place) => (place === from ? to : place), from);
+    const { guardedReturns, fallbackReturns } = this.#parts.rules;
+    if (guardedReturns) for (const sources of this.#both) sources.move(from, to, fallbackReturns);
   }
 
   flushed(db: number): void {
@@ -108,7 +117,7 @@ export class Returns {
 
   swapped(first: number, second: number): void {
     const swap = (db: number): number => (db === first ? second : db === second ? first : db);
-    this.#move((place) => inDatabase(place, swap(databaseOf(place))));
+    if (this.#parts.rules.guardedReturns) for (const sources of this.#both) sources.swap(swap);
   }
 
   /** Called by LREM and ZREM, even for a missing key. `most` is as in `Removal`, and `isFound` means that the key had the element. */
@@ -127,11 +136,6 @@ export class Returns {
   /** See `SourceKeys.changeDeadline`. */
   changeDeadline(db: number, key: Span, change: (deadline: number) => number): void {
     for (const sources of this.#both) sources.changeDeadline(placeOf(db, key), change);
-  }
-
-  #move(change: (place: Place) => Place, key?: Place): void {
-    const { guardedReturns, fallbackReturns } = this.#parts.rules;
-    if (guardedReturns) for (const sources of this.#both) sources.move(change, fallbackReturns, key);
   }
 
   // Transactions and snapshots

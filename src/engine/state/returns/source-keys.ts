@@ -1,6 +1,6 @@
 import { limits } from "../../../base/limits.ts";
 import { type ApplyContext, hasExpired } from "../../storage/keys/apply-context.ts";
-import { nowhere, type Place } from "./place.ts";
+import { databaseOf, inDatabase, nowhere, type Place } from "./place.ts";
 import type { Removal, RemovalFilter } from "./removal.ts";
 import {
   type Destination,
@@ -110,33 +110,35 @@ export class SourceKeys {
     }
   }
 
-  /**
-   * Applies a command that renames or moves keys. `change` maps each place to the new one, and affects at most `key` if that
-   * is given. Before `introducedIn.fallbackReturns`, `setsFallback` is false.
-   */
-  move(change: (place: Place) => Place, setsFallback: boolean, key?: Place): void {
+  /** Applies RENAME or MOVE. Before `introducedIn.fallbackReturns`, `setsFallback` is false. */
+  move(from: Place, to: Place, setsFallback: boolean): void {
     this.#reroute((route) => {
-      const { deadline, fallback = setsFallback ? { place: route.place, deadline } : undefined } = route;
-      const place = change(route.place);
-      return { place, deadline, fallback: fallback?.place === place ? undefined : fallback };
+      if (route.place !== from) return route;
+      const { deadline, fallback = setsFallback ? { place: from, deadline } : undefined } = route;
+      return { place: to, deadline, fallback: fallback?.place === to ? undefined : fallback };
+    }, from);
+  }
+
+  /** Applies SWAPDB, which maps each database to `change(db)`. A first name moves with its database. */
+  swap(change: (db: number) => number): void {
+    const swapped = ({ place, deadline }: Destination): Destination => ({
+      place: place === nowhere ? nowhere : inDatabase(place, change(databaseOf(place))),
+      deadline,
+    });
+    this.#reroute((route) => ({ ...swapped(route), fallback: route.fallback && swapped(route.fallback) }));
+  }
+
+  /**
+   * Applies the removal of the matching keys, of which `key` is the only one if it is given. Their pops fall back or are
+   * dropped, and no pop falls back to them later. The pops at `except` are not affected.
+   */
+  delete(matches: (place: Place) => boolean, key?: Place, except?: Place): void {
+    this.#reroute((route) => {
+      if (route.place === except) return route;
+      const fallback =
+        route.fallback && matches(route.fallback.place) ? dropped(route.fallback) : route.fallback;
+      return matches(route.place) ? (fallback ?? dropped(route)) : { ...route, fallback };
     }, key);
-  }
-
-  /** Applies the removal of the matching keys, of which `key` is the only one if it is given. */
-  discard(matches: (place: Place) => boolean, key?: Place): void {
-    this.#reroute((route) => (matches(route.place) ? (route.fallback ?? dropped(route)) : route), key);
-  }
-
-  /** Like `discard`, but no pop falls back to the matching names afterward either. */
-  delete(matches: (place: Place) => boolean, key?: Place): void {
-    this.#reroute(
-      (route) =>
-        route.fallback && matches(route.fallback.place)
-          ? { ...route, fallback: dropped(route.fallback) }
-          : route,
-      key,
-    );
-    this.discard(matches, key);
   }
 
   /** Applies LREM or ZREM. A removal that probably matches no popped element has a lower `share` of the limits. */
@@ -172,7 +174,7 @@ export class SourceKeys {
   }
 
   /** Applies `change` to the routes of all pops. It affects at most those with the place or fallback `key`, if that is given. */
-  #reroute(change: (route: Route) => Route, key: Place | undefined): void {
+  #reroute(change: (route: Route) => Route, key?: Place): void {
     for (const origin of this.records.origins(key)) {
       const record = this.#recordOf(origin);
       const changed = withRoutes(record, origin, change);

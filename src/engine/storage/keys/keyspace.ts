@@ -395,19 +395,19 @@ export class Keyspace {
   /** Removes a key. `isExpired` reports it as expired even if its own deadline has not passed. */
   remove(handle: number, isExpired: boolean = false): void {
     if (isCollection(this.arena, handle)) dropNodes(this, handle);
-    this.removeRecord(handle, isExpired);
+    this.observer.discarding(handle);
+    this.#unlink(handle, isExpired);
   }
 
-  /** Removes a collection because it has lost its last element. */
+  /** Removes a key because it has lost its last element, or because its value has moved to another database. */
   removeEmptied(handle: number): void {
-    dropNodes(this, handle);
+    if (isCollection(this.arena, handle)) dropNodes(this, handle);
     this.#unlink(handle, false);
   }
 
   /** Removes a key but not its tree nodes, which now belong to another key. */
-  removeRecord(handle: number, isExpired: boolean = false): void {
-    this.observer.discarding(handle);
-    this.#unlink(handle, isExpired);
+  removeRecord(handle: number): void {
+    this.#unlink(handle, false);
   }
 
   #unlink(handle: number, isExpired: boolean): void {

@@ -45,9 +45,9 @@ export interface KeyObserver {
   replaced(handle: number): void;
   /** A collection is about to be overwritten by a string. */
   droppingCollection(handle: number): void;
-  /** A command such as RENAME or ZUNIONSTORE is about to store its result under this key, which may not exist. */
+  /** A command such as COPY or ZUNIONSTORE is about to store its result under this key, which may not exist. */
   overwriting(bytes: Buffer, from: number, to: number): void;
-  /** Precedes `removing`, unless a collection is removed because it has lost its last element. */
+  /** Precedes `removing`, unless the key has lost its last element, or is renamed or moved. */
   discarding(handle: number): void;
   /** A record is about to be removed. The elements of a collection may be gone already. */
   removing(handle: number, isExpired: boolean): void;
