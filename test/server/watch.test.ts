@@ -68,7 +68,7 @@ for (const role of ["leader", "follower"] as const)
         ? 30
         : 0,
     ];
-    await checkSequences(run.node, role === "leader" ? 2 : 1);
+    await checkSequences(run.node, testSize(1, 2));
   });
 
 test("a redirected WATCH aborts the transaction in its pipeline, and no later one", async () => {
