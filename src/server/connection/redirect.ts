@@ -41,11 +41,11 @@ export function redirection(client: ClientContext, command: Command, args: Argum
 
 /**
  * Records what a cluster client does after an error for WATCH. `isFromRouting` is set if shard routing has refused it,
- * whose CLUSTERDOWN means that the slot is in another shard.
+ * whose CLUSTERDOWN makes a cluster client look for the slot in another shard.
  */
 export function recordRefusedWatch({ state }: ClientContext, error: string, isFromRouting: boolean): void {
-  if (error.startsWith("MOVED ") || (isFromRouting && error.startsWith("CLUSTERDOWN ")))
-    state.watched.redirect();
+  const isElsewhere = isFromRouting && state.hasClusterSemantics && error.startsWith("CLUSTERDOWN ");
+  if (error.startsWith("MOVED ") || isElsewhere) state.watched.redirect();
   else if (!/^(CLUSTERDOWN|LOADING|TRYAGAIN) /.test(error)) state.watched.reject();
 }
 
