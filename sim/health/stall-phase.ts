@@ -181,7 +181,11 @@ export class StallPhase {
   }
 
   /** Checks that the members of an idle cluster need no log entries to prove their health. */
-  async #expectNoEntries({ id, member }: ShardNode): Promise<void> {
+  async #expectNoEntries(node: ShardNode): Promise<void> {
+    const { id, member } = node;
+    // A leader logs the time while any key has a TTL, and a round of `ReturnedElementsClient` that gets an error leaves one.
+    for (const key of (await this.#call(node, ["KEYS", "{*.queue.*"])) as string[])
+      await this.#call(node, ["DEL", key]);
     await this.#pause(1_000);
     const { lastIndex } = member!.status;
     await this.#pause(2 * limits.progressCheckMs);

@@ -9,7 +9,7 @@ import { shrink } from "./shrink.ts";
 
 const bug = "linearizable-reads-stale";
 /** Long enough that shortening the run outweighs the additional events of a cluster without faults. */
-const initial = { bug, ...testSize({ seconds: 8, programs: 0, applications: 0 }, {}) };
+const initial = { bug, ...testSize({ seconds: 16, programs: 0, applications: 0 }, {}) };
 
 async function firstFailure(pool: SeedPool): Promise<RunResult> {
   for (let seed = 1; ; seed++) {
