@@ -126,7 +126,6 @@ export function boundsWithShards(nodes: number, shards: number): Bounds {
     ...each("RequestPool.outgoing RequestPool.outgoing[] RequestPool.incoming", nodes),
     ...each("PubSubBridge.links PubSubBridge.gateways", nodes),
     ...each("PeerDecoder.head PeerDecoder.length FrameStream.neededBytes FieldReader.bytes", 256),
-    // A few kinds of log lines may await their summaries.
     timers: 18 + 2 * nodes,
     // The last observation of each other member.
     "MemberBarrier.silent": nodes,

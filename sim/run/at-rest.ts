@@ -162,7 +162,8 @@ function censusOf({ server, roots, engine, process }: RestingMember, ids: Readon
   );
   const add = (name: string, size: number): void =>
     void census.set(name, { size, field: { name, parent: undefined } });
-  add("timers", process.timers.size);
+  // Each distinct log line has a timer for ten minutes. Their table has its own bound.
+  add("timers", process.timers.size - (census.get("SummedLogger.kinds")?.size ?? 0));
   add("arenaBytes", arenaBytes - engine.tables.residentBytes);
   add("tableBytes", engine.tables.usedBytes);
   const rows = new Rows(engine.tables);
