@@ -115,7 +115,13 @@ export const exceptions: readonly Exception[] = [
   },
   {
     reason: "The deadline is computed when the file is loaded, which here is long before its test runs.",
-    edits: [["other-clients", "const deadlines = [", "const inAMinute = Date.now() + 60_000, deadlines = ["]],
+    edits: [
+      [
+        "other-clients",
+        "{\n    const deadlines = [",
+        "{ const inAMinute = Date.now() + 60_000, deadlines = [",
+      ],
+    ],
   },
   {
     reason: "The test reads the release's test sources, and does not use the client.",
