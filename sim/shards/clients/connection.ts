@@ -3,6 +3,7 @@ import type { ConnectHandler, Dialer, DialledStream } from "../../../src/platfor
 import { type Reply, ReplyError } from "../../../src/protocol/reply.ts";
 import { PARTIAL, PUSH, REPLY, ReplyDecoder } from "../../../src/protocol/reply-decoder.ts";
 import { encodeRequest } from "../../../src/protocol/request-encoder.ts";
+import { stopped } from "../../../src/replica/errors.ts";
 
 /** A plain Redis connection, which never retries and follows no redirection. */
 export class Connection implements ConnectHandler {
@@ -58,8 +59,9 @@ export class Connection implements ConnectHandler {
     const decoder = this.#decoder;
     decoder.push(buffer, length);
     for (let found = decoder.next(); found !== PARTIAL; found = decoder.next()) {
-      // A node that is stopping refuses a new connection with this error, which answers no command.
-      if (decoder.value instanceof ReplyError && decoder.value.message.includes("max number of clients")) {
+      // A node that is full or stopping refuses a new connection with an error, which answers no command.
+      const error = decoder.value instanceof ReplyError ? decoder.value.message : "";
+      if (error.includes("max number of clients") || (error === stopped && this.#waiting.length === 0)) {
         this.close();
         break;
       }
