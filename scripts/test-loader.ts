@@ -1,3 +1,4 @@
+import { channel } from "node:diagnostics_channel";
 import { createRequire } from "node:module";
 import { beforeEach, describe, test } from "node:test";
 import { setImmediate } from "node:timers/promises";
@@ -22,6 +23,8 @@ else {
   // Most quick tests end before aggressive optimization pays off, and later files need the same functions again.
   setFlagsFromString("--no-turbo-inlining --no-flush-bytecode");
   for (const file of files) {
+    // test/mutation/switch.ts subscribes, to record which file executes a mutant.
+    channel("kvorum:test-file").publish(file);
     // Unlike `import`, `require` declares the file's tests while the suite's function is running.
     describe(file, () => void createRequire(file)(file));
     // A suite cannot be awaited, but the test after it can.

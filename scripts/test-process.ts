@@ -12,11 +12,20 @@ export interface TestFile {
   readonly name: string;
   /** The absolute path of the built file. */
   readonly path: string;
-  readonly report: FileReport;
+  readonly report: Pick<FileReport, "printed" | "receive" | "end" | "failures">;
+}
+
+export interface TestProcessOptions {
+  /** The process is killed if no test starts or ends for this long. */
+  readonly timeoutMs: number;
+  /** The built project whose loader runs the files. By default, this one. */
+  readonly root?: string;
+  readonly nodeFlags?: readonly string[];
+  readonly environment?: Readonly<Record<string, string>>;
 }
 
 const reporter = `--test-reporter=${import.meta.resolve("./test-reporter.js")}`;
-const loader = join(import.meta.dirname, "test-loader.js");
+const ownRoot = join(import.meta.dirname, "../..");
 
 /** A child process that runs test files in order, and passes their results to their reports. */
 export class TestProcess {
@@ -28,11 +37,20 @@ export class TestProcess {
   /** The index of the file whose results are arriving. */
   #current = 0;
 
-  /** Starts the process. It is killed if no test starts or ends for `timeoutMs`. */
-  constructor(files: readonly TestFile[], timeoutMs: number) {
+  constructor(files: readonly TestFile[], options: TestProcessOptions) {
+    const { timeoutMs, root = ownRoot, nodeFlags = [], environment } = options;
     this.#files = files;
-    const args = [reporter, loader, ...files.map(({ path }) => path)];
-    const child = spawn(process.execPath, args, { stdio: ["ignore", "pipe", "pipe", "pipe"] });
+    const loader = join(root, "dist/scripts/test-loader.js");
+    const child = spawn(
+      process.execPath,
+      [reporter, ...nodeFlags, loader, ...files.map(({ path }) => path)],
+      {
+        cwd: root,
+        // Tests trust only the certificates that they create, and loading others adds 0.2 s to the start of each process.
+        env: { ...process.env, NODE_EXTRA_CA_CERTS: undefined, ...environment },
+        stdio: ["ignore", "pipe", "pipe", "pipe"],
+      },
+    );
     this.tree = new ProcessTree(child.pid!);
     const timer = setTimeout(() => this.kill(`no progress and no exit for ${timeoutMs} ms`), timeoutMs);
     for (const output of [child.stdout!, child.stderr!])

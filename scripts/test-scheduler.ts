@@ -8,16 +8,18 @@ export function weightOf(job: Usage, cores: number): number {
   return Math.min(cores, Math.max(weightMin, job.cores));
 }
 
-/**
- * Runs jobs concurrently, while their weights add up to at most `cores`. The longest that fits starts first, so
- * that no CPU is idle at the end.
- */
+/** The order of jobs that leaves no CPU idle at the end. */
+export function longestFirst(a: Usage, b: Usage): number {
+  return b.seconds - a.seconds;
+}
+
+/** Runs jobs concurrently, while their weights add up to at most `cores`. The first job that fits starts next. */
 export async function runWithinCores<Job extends Usage>(
   jobs: readonly Job[],
   cores: number,
   run: (job: Job) => Promise<void>,
 ): Promise<void> {
-  const waiting = jobs.toSorted((a, b) => b.seconds - a.seconds);
+  const waiting = [...jobs];
   const running = new Map<Job, Promise<Job>>();
   while (waiting.length + running.size > 0) {
     const used = [...running.keys()].reduce((sum, job) => sum + weightOf(job, cores), 0);

@@ -3,9 +3,9 @@ import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { exclusiveFiles, listNames, listOf, processOf, testNames } from "../test/lists.ts";
 import { TestDurations } from "./test-durations.ts";
-import { type TestFile, TestProcess } from "./test-process.ts";
+import { TestProcess } from "./test-process.ts";
 import { FileReport, summarize } from "./test-report.ts";
-import { runWithinCores } from "./test-scheduler.ts";
+import { longestFirst, runWithinCores } from "./test-scheduler.ts";
 
 /** Runs the built tests: the quick ones by default, or all whose path contains one of the arguments. */
 const root = join(import.meta.dirname, "../..");
@@ -37,19 +37,15 @@ if (!listNames.includes(options.group ?? "quick"))
 if (options.record && (options.long || process.platform !== "linux"))
   refuse("--record reads /proc and measures the usual test sizes: use it on Linux, without --long");
 
-// Tests trust only the certificates that they create, and loading others adds 0.2 s to the start of each process.
-delete process.env.NODE_EXTRA_CA_CERTS;
 if (options.long) process.env.KVORUM_TESTS_LONG = "1";
 
 const allNames = testNames(options.in);
 const durations = new TestDurations(options.durations, allNames.map(processOf));
-const files = allNames.filter(isSelected).map(
-  (name): TestFile => ({
-    name,
-    path: resolve(options.in, name.replace(/ts$/, "js")),
-    report: new FileReport(name),
-  }),
-);
+const files = allNames.filter(isSelected).map((name) => ({
+  name,
+  path: resolve(options.in, name.replace(/ts$/, "js")),
+  report: new FileReport(name),
+}));
 const running = new Set<TestProcess>();
 let isInterrupted = false;
 
@@ -65,7 +61,7 @@ else {
     const { seconds, cores } = durations.of(name);
     return { name, seconds, cores: exclusiveFiles.includes(name) ? Number.POSITIVE_INFINITY : cores };
   });
-  await runWithinCores(jobs, availableParallelism(), ({ name }) => runProcess(name));
+  await runWithinCores(jobs.sort(longestFirst), availableParallelism(), ({ name }) => runProcess(name));
   // Exit explicitly, because an orphan of a killed test may still keep its pipes open.
   process.exit(summarize(files.map(({ report }) => report)));
 }
@@ -92,7 +88,7 @@ async function runProcess(name: string): Promise<void> {
   if (isInterrupted) return;
   const own = files.filter((file) => processOf(file.name) === name);
   const startMs = performance.now();
-  const child = new TestProcess(own, timeoutMsOf(name));
+  const child = new TestProcess(own, { timeoutMs: timeoutMsOf(name) });
   const sampler = options.record ? setInterval(() => child.tree.sample(), 100) : undefined;
   running.add(child);
   await child.ended;

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { TestDurations } from "../scripts/test-durations.ts";
-import { runWithinCores, weightOf } from "../scripts/test-scheduler.ts";
+import { longestFirst, runWithinCores, weightOf } from "../scripts/test-scheduler.ts";
 import { exclusiveFiles, listOf, quickProcesses, slowLists, testNames } from "./lists.ts";
 
 const root = join(import.meta.dirname, "../..");
@@ -55,7 +55,7 @@ for (const cores of [1, 2, 8])
     const jobs = [...ordinary, exclusive, job("test/longest", 100)];
     const started: string[] = [];
     let [used, peak] = [0, 0];
-    await runWithinCores(jobs, cores, async (one) => {
+    await runWithinCores(jobs.toSorted(longestFirst), cores, async (one) => {
       const weight = Math.min(cores, one.cores);
       started.push(one.name);
       used += weight;

@@ -1,68 +1,140 @@
-// Plants random one-line bugs, and reports which of them the tests catch. See test/README.md.
-import assert from "node:assert/strict";
-import { createHash } from "node:crypto";
-import { readFileSync } from "node:fs";
-import { parseArgs } from "node:util";
-import { type Area, areas } from "./areas.ts";
+// Plants random one-line bugs in changed code, and reports which of them the tests catch. See test/README.md.
+import { availableParallelism } from "node:os";
+import { join } from "node:path";
+import { Command, InvalidArgumentError } from "commander";
+import { TestDurations, type Usage } from "../../scripts/test-durations.ts";
+import { longestFirst, runWithinCores } from "../../scripts/test-scheduler.ts";
+import { listOf, processOf, testNames } from "../lists.ts";
 import { BuildCopy } from "./build-copy.ts";
-import { type Mutant, mutantsOf } from "./mutants.ts";
+import { drawMutants, type Mutant } from "./draw.ts";
+import { Search } from "./search.ts";
+import { type Failure, runTrial } from "./trial.ts";
 
-interface FileMutant extends Mutant {
-  readonly file: string;
-  readonly source: string;
+interface Options {
+  readonly since: string;
+  readonly count: number;
+  readonly seed: string;
+  readonly minutes: number;
+  readonly tests?: readonly string[];
+  readonly timeoutMs?: number;
+  readonly list?: boolean;
 }
 
-/** Returns all mutants of an area, in the random order that the seed selects. */
-function shuffledMutants({ sources }: Area, seed: string): FileMutant[] {
-  const mutants = Object.entries(sources).flatMap(([path, names]) => {
-    const file = `src/${path}`;
-    const source = readFileSync(file, "utf8");
-    return mutantsOf(source, names).map((mutant) => {
-      const rank = createHash("sha256")
-        .update(JSON.stringify([seed, file, mutant]))
-        .digest();
-      return { ...mutant, file, source, rank };
-    });
-  });
-  return mutants.sort((a, b) => a.rank.compare(b.rank));
+/** A process of the test runner, with its files. */
+interface Job extends Usage {
+  readonly files: readonly string[];
+  readonly isQuick: boolean;
 }
 
-function describe({ file, source, start, end, text }: FileMutant): string {
-  const lines = source.slice(0, start).split("\n");
-  const change = `\`${source.slice(start, end)}\` -> \`${text}\``.replace(/\s+/g, " ");
-  return `${file}:${lines.length}:${lines.at(-1)!.length + 1} ${change}`;
+const root = join(import.meta.dirname, "../../..");
+const command = new Command("npm run mutation --")
+  .argument(
+    "[filter...]",
+    "draw only mutants that have one of these IDs, or one of these words in their path",
+  )
+  .requiredOption("--since <revision>", "draw from the lines of src that have changed since this commit")
+  .option("--count <number>", "how many mutants to draw", parsePositive, 20)
+  .option("--seed <text>", "selects the sample", "1")
+  .option(
+    "--minutes <number>",
+    "stop after this time, and list the test files that did not run",
+    parsePositive,
+    9,
+  )
+  .option(
+    "--tests <word...>",
+    "run the test files that have one of these words in their path, not the fixed list",
+  )
+  .option("--timeout-ms <number>", "how long a process may run without finishing a test", parsePositive)
+  .option("--list", "print the mutants instead of testing them")
+  .parse();
+const options = command.opts<Options>();
+
+const mutants = draw();
+if (options.list) console.log(mutants.map(({ id, description }) => `${id} ${description}`).join("\n"));
+else await test(selectJobs());
+
+function parsePositive(text: string): number {
+  if (Number(text) > 0) return Number(text);
+  throw new InvalidArgumentError("Expected a positive number.");
 }
 
-/** Expands a list such as "1-3,7". */
-function parseNumbers(list: string): number[] {
-  return list.split(",").flatMap((range) => {
-    const [first = 0, last = first] = range.split("-").map(Number);
-    assert.ok(first >= 1 && last >= first, `--mutants: expected a list such as 1-3,7, got ${list}`);
-    return Array.from({ length: last - first + 1 }, (_, i) => first + i);
-  });
-}
-
-const { values, positionals } = parseArgs({
-  allowPositionals: true,
-  options: { seed: { type: "string", default: "1" }, mutants: { type: "string", default: "1-10" } },
-});
-const numbers = parseNumbers(values.mutants);
-const counts = { caught: 0, survived: 0, timeout: 0 };
-using copy = new BuildCopy();
-for (const name of positionals.length > 0 ? positionals : Object.keys(areas)) {
-  const area = areas[name] ?? assert.fail(`expected one of the areas ${Object.keys(areas).join(", ")}`);
-  const mutants = shuffledMutants(area, values.seed);
-  for (const file of new Set(mutants.map(({ file }) => file))) copy.replace(file, readFileSync(file, "utf8"));
-  const control = await copy.test(area.tests);
-  assert.equal(control.verdict, "survived", `the tests fail without a mutant: ${control.detail}`);
-  for (const number of numbers) {
-    const mutant = mutants[number - 1] ?? assert.fail(`${name} has only ${mutants.length} mutants`);
-    const { file, source, start, end, text } = mutant;
-    copy.replace(file, source.slice(0, start) + text + source.slice(end));
-    const { verdict, detail } = await copy.test(area.tests);
-    copy.replace(file, source);
-    counts[verdict]++;
-    console.log(`${verdict} ${name} ${number}/${mutants.length} ${describe(mutant)} ${detail}`);
+function draw(): Mutant[] {
+  const { args: filters } = command;
+  let all: Mutant[];
+  try {
+    all = drawMutants(root, options.since, options.seed);
+  } catch (error) {
+    command.error(`error: ${(error as Error).message}`);
+    throw error;
   }
+  const matches = ({ id, file }: Mutant, filter: string): boolean => id === filter || file.includes(filter);
+  const unused = filters.find((filter) => !all.some((mutant) => matches(mutant, filter)));
+  if (unused !== undefined) command.error(`error: no mutant since ${options.since} matches "${unused}"`);
+  const selected = all.filter(
+    (mutant) => filters.length === 0 || filters.some((one) => matches(mutant, one)),
+  );
+  console.log(`drew ${Math.min(options.count, selected.length)} of ${selected.length} mutants`);
+  return selected.slice(0, options.count);
 }
-console.log(`${counts.caught} caught, ${counts.survived} survived, ${counts.timeout} timed out`);
+
+/** Returns the quick tests, and then the slow ones from the cheapest, so that the time limit omits few files. */
+function selectJobs(): Job[] {
+  const all = testNames(join(root, "dist"));
+  const durations = new TestDurations(join(root, "scripts/test-durations.json"), all.map(processOf));
+  const selected = all.filter(
+    (name) => options.tests?.some((word) => name.includes(word)) ?? ["quick", "ci"].includes(listOf(name)!),
+  );
+  if (selected.length === 0) command.error(`error: no test file matches: ${options.tests!.join(" ")}`);
+  const jobs = [...new Set(selected.map(processOf))].map((name): Job => {
+    const files = selected.filter((file) => processOf(file) === name);
+    return { ...durations.of(name), files, isQuick: listOf(files[0]!) === "quick" };
+  });
+  const slow = jobs
+    .filter(({ isQuick }) => !isQuick)
+    .sort((a, b) => a.seconds * a.cores - b.seconds * b.cores);
+  return [...jobs.filter(({ isQuick }) => isQuick).sort(longestFirst), ...slow];
+}
+
+async function test(jobs: readonly Job[]): Promise<void> {
+  const stop = new AbortController();
+  setTimeout(() => stop.abort(), options.minutes * 60_000 - performance.now()).unref();
+  for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => stop.abort());
+  using copy = new BuildCopy(root, mutants);
+  const descriptions = new Map(mutants.map(({ id, description }) => [id, `${id} ${description}`]));
+  const titleOf = ({ file, test }: Failure): string => [file, ...test].join(" › ");
+  const counts = { caught: 0, timeout: 0 };
+  const search = new Search([...descriptions.keys()], {
+    run: (trial) => runTrial(copy.path, trial, stop.signal),
+    onCaught(id, failure) {
+      const verdict = failure.isTimeout ? "timeout" : "caught";
+      counts[verdict]++;
+      console.log(`${verdict} ${descriptions.get(id)}\n  in ${titleOf(failure)}`);
+    },
+    onUnusable: (failure) => console.log(`ignored, because it fails without a mutant: ${titleOf(failure)}`),
+  });
+  await runWithinCores(jobs, availableParallelism(), async ({ files, seconds, isQuick }) => {
+    try {
+      await search.test(files, options.timeoutMs ?? 20_000 + (isQuick ? 0 : 2_000 * seconds));
+    } catch (error) {
+      if (!stop.signal.aborted) throw error;
+    }
+  });
+
+  for (const [id, files] of search.survivors)
+    console.log(`survived ${descriptions.get(id)}\n  executed by ${abbreviate([...files]) || "no test"}`);
+  const omitted = jobs.flatMap(({ files }) => files).filter((file) => !search.finishedFiles.has(file));
+  const isIncomplete = search.survivors.size > 0 && omitted.length > 0;
+  if (isIncomplete) console.log(`stopped before ${abbreviate(omitted)}\n  Raise --minutes to run these too.`);
+  console.log(
+    `${counts.caught} caught, ${search.survivors.size} survived${isIncomplete ? " so far" : ""}, ` +
+      `${counts.timeout} timed out, in ${Math.round(performance.now() / 1_000)} s`,
+  );
+}
+
+function abbreviate(files: readonly string[]): string {
+  const shown = 8;
+  return (
+    files.slice(0, shown).join(", ") + (files.length > shown ? ` and ${files.length - shown} more files` : "")
+  );
+}

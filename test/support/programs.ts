@@ -14,6 +14,7 @@ const debianPackages = {
   etcd: "etcd-server",
   etcdctl: "etcd-client",
   wget: "wget",
+  git: "git",
   busybox: "busybox",
   promtool: "prometheus",
   ip: "iproute2",
