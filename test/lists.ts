@@ -52,9 +52,11 @@ export const slowLists: Readonly<Record<string, readonly string[]>> = {
     "test/releases/handover/short.",
     "test/releases/runbook/short.",
     // The package, real processes and clients, and a browser
+    "test/affected.",
     "test/clients/failover.",
     "test/cluster/leader-death.",
     "test/http/dashboard-renames.",
+    "test/mutation/",
     "test/package.",
     "test/runner.",
     "test/runtimes/npm-start.",
