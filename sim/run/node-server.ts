@@ -1,5 +1,6 @@
 import { silentLogger } from "../../src/platform/logger.ts";
 import type { HostProcess } from "../../src/platform/process.ts";
+import { assess } from "../../src/server/memory/assess.ts";
 import { Server } from "../../src/server/server.ts";
 import type { ServerSettings } from "../../src/settings/settings.ts";
 import type { SimSockets } from "../network/sockets.ts";
@@ -36,17 +37,22 @@ export function serverOf(
     },
     { ...settings, maxmemoryBytes, maxmemoryPolicy, ...changes },
   );
-  const engine = nodeProcess.engine!;
-  // One page holds everything that a run writes, so maxmemory counts the bytes of the records instead.
-  Object.defineProperty(server.budget, "countedBytes", {
-    get: () => {
-      if (!nodeProcess.node.hasMemoryLimit) return 0;
-      const reservedBytes = engine.etcdDatabase === 0 ? 0 : engine.etcdKeyspace.usedBytes;
-      return engine.recordBytes - reservedBytes;
-    },
-  });
+  countOnlyRecords(server, nodeProcess);
   void server.listen(nodeProcess.id, clientPort);
   return server;
+}
+
+/** One page holds everything that a run writes, so maxmemory counts the bytes of the records, and the rest as deleted data. */
+function countOnlyRecords({ budget, settings }: Server, nodeProcess: NodeProcess): void {
+  const engine = nodeProcess.engine!;
+  budget.assess = (hasDefragmented) => {
+    const usage = budget.measure(hasDefragmented);
+    const reservedBytes = engine.etcdDatabase === 0 ? 0 : engine.etcdKeyspace.usedBytes;
+    const countedBytes = nodeProcess.node.hasMemoryLimit ? engine.recordBytes - reservedBytes : 0;
+    const restBytes = assess(usage, settings).residentBytes - countedBytes;
+    const storeBytes = usage.storeBytes + Math.max(0, -restBytes);
+    return assess({ ...usage, storeBytes, looseBytes: Math.max(0, restBytes) }, settings);
+  };
 }
 
 const settings: ServerSettings = {

@@ -175,12 +175,12 @@ function aboutData(text: MetricsText, server: ServerContext): void {
     .gauge(
       "kvorum_memory_used_bytes",
       "Memory used by the process baseline, the data and client buffers. Client buffers do not count toward maxmemory.",
-      [server.usedBytes() + store.eviction.looseBytes + server.budget.uncountedHistoryBytes],
+      [server.usedBytes() + store.eviction.looseBytes + server.budget.assess().uncountedHistoryBytes],
     )
     .gauge(
       "kvorum_memory_etcd_bytes",
       "The part of the used memory that a reserved etcd database and its history take. It does not count toward maxmemory.",
-      [server.budget.etcdBytes],
+      [server.budget.assess().etcdBytes],
     )
     .gauge("kvorum_memory_max_bytes", "The maxmemory setting, or 0 for no limit.", [settings.maxmemoryBytes])
     .gauge(

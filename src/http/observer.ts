@@ -108,9 +108,10 @@ function nodeMetricsOf(server: ServerContext): NodeMetrics {
     appliedIndex: replica.appliedIndex ?? store.revision,
     lastIndex: status?.lastIndex ?? store.revision,
     keys: ownKeyCount(replica),
-    dataBytes: server.budget.dataBytes,
+    dataBytes: server.budget.assess().dataBytes,
     usedBytes: server.usedBytes(),
-    usedBytesMax: settings.maxmemoryBytes === 0 ? 0 : settings.maxmemoryBytes + server.budget.etcdBytes,
+    usedBytesMax:
+      settings.maxmemoryBytes === 0 ? 0 : settings.maxmemoryBytes + server.budget.assess().etcdBytes,
     clients: clients.size,
     clientsMax: server.clientsMax,
     logBytes: persistence?.logBytes ?? 0,

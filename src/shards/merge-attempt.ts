@@ -69,7 +69,7 @@ export class MergeAttempt {
   async #beginImport(): Promise<void> {
     const { own, server } = this.#parts;
     const { shard, first, last } = own.state.ownership;
-    const { countedBytes, programBytes } = server.budget;
+    const { countedBytes, programBytes } = server.budget.assess();
     const bytes = countedBytes - programBytes;
     const { ticket } = this.plan;
     const engineVersion = server.replica.store.version;

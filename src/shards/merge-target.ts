@@ -21,7 +21,7 @@ export class MergeTarget implements ShardTask {
       const { ticket, shard, first, last, sequence, bytes, engineVersion = 0 } = request;
       // The source's data may have formats that the release of this shard's engine version cannot read.
       if (engineVersion > server.replica.store.version) throw olderEngine(own.number, shard);
-      const dataBytesMax = server.settings.maxmemoryBytes - server.budget.programBytes;
+      const dataBytesMax = server.settings.maxmemoryBytes - server.budget.assess().programBytes;
       // Imported keys cannot be evicted, so this shard would evict all of its own and then fail.
       if (server.evictor.isOn && bytes > dataBytesMax * importedShareMax) throw tooLittleMemory(own.number);
       return {
@@ -81,7 +81,7 @@ export class MergeTarget implements ShardTask {
       maxmemoryBytes === 0 ||
       (evictor.isOn
         ? evictor.admits(bytes, false)
-        : budget.freeBytes() >= bytes + maxmemoryBytes * reservedShare);
+        : budget.reclaim().availableBytes >= bytes + maxmemoryBytes * reservedShare);
     if (!fits || replica.store.isFull) throw tooLittleMemory(own.number);
   }
 }

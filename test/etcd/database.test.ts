@@ -144,7 +144,7 @@ test("leases of Redis clients count toward maxmemory, and so cannot use up etcd-
   assert.deepEqual(await flood(redis, 100, () => ["LEASE", "GRANT", "600000"]), []);
   const { budget, replica } = front.redis.server;
   const { keyBytes } = replica.store.etcdMemory;
-  assert.deepEqual([budget.etcdBytes, budget.etcdSize.bytes > keyBytes], [keyBytes, true]);
+  assert.deepEqual([budget.assess().etcdBytes, budget.etcdSize.bytes > keyBytes], [keyBytes, true]);
 });
 
 test("etcd-quota rejects puts and lease grants until keys are deleted, and does not affect Redis clients", async () => {

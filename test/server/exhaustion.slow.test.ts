@@ -16,7 +16,12 @@ const mib = 2 ** 20;
 async function startSmall(dataBytes: number = 8 * mib): Promise<Front> {
   const front = await Front.start();
   using client = await RawClient.connect(front.redis.port);
-  await client.call("CONFIG", "SET", "maxmemory", front.redis.server.budget.countedBytes + dataBytes);
+  await client.call(
+    "CONFIG",
+    "SET",
+    "maxmemory",
+    front.redis.server.budget.assess().countedBytes + dataBytes,
+  );
   return front;
 }
 

@@ -1,6 +1,7 @@
 import { stallTexts } from "../../server/cluster/readiness.ts";
 import { topologyOf } from "../../server/cluster/topology.ts";
 import type { ServerContext } from "../../server/context.ts";
+import { isFull } from "../../server/memory/assess.ts";
 import type { Method } from "../calls/call.ts";
 import type { Client } from "../calls/client.ts";
 import { codes, EtcdError } from "../calls/status.ts";
@@ -88,20 +89,19 @@ function statusOf(server: ServerContext): Draft<"StatusResponse"> {
  * members'. Each alarm clears automatically when its cause is gone.
  */
 function alarmsOf(server: ServerContext): Draft<"AlarmMember">[] {
-  const { unavailability, persistence } = server.replica;
-  const { isFull } = server.replica.store;
+  const { unavailability, persistence, store } = server.replica;
   const self = topologyOf(server)?.self;
   if (self === undefined) return [];
-  const alarms = isFull || isOverLimit(server) || unavailability?.growth !== undefined ? [noSpace] : [];
+  const alarms = store.isFull || isOverLimit(server) || unavailability?.growth !== undefined ? [noSpace] : [];
   if ((persistence?.stateCheck.alarm ?? "none") !== "none") alarms.push(corrupt);
   return alarms.map((alarm) => ({ memberID: memberIdOf(self), alarm }));
 }
 
 /** Whether the memory limit that applies to etcd clients has been reached. */
 function isOverLimit({ replica, settings, evictor, budget }: ServerContext): boolean {
-  if (replica.store.etcdDatabase !== 0) return budget.isOverEtcdQuota;
+  if (replica.store.etcdDatabase !== 0) return budget.refusesEtcdPuts();
   if (settings.maxmemoryBytes === 0) return false;
-  return evictor.isOn ? evictor.isFull : !evictor.awaitsLeader && budget.freeBytes() < 0;
+  return evictor.isOn ? evictor.isFull : !evictor.awaitsLeader && isFull(budget.reclaim().level);
 }
 
 const noSpace = 1;

@@ -3,9 +3,8 @@ import type { PeerNetwork } from "../../peers/network.ts";
 import { corrupt, loading } from "../../replica/errors.ts";
 import { stallTexts } from "../../server/cluster/readiness.ts";
 import type { ServerContext } from "../../server/context.ts";
+import { isFull, nearlyFullShare } from "../../server/memory/assess.ts";
 
-/** Memory counts as nearly full above this fraction of maxmemory. */
-const nearlyFull = 0.9;
 /** How long the memory alarm stays active after the last write that was refused with OOM. */
 const oomAlarmMs = 60_000;
 /**
@@ -70,13 +69,13 @@ export class LocalAlarms {
     this.#oomErrors = oomErrors;
     const { maxmemoryBytes, maxmemoryPolicy } = settings;
     if (maxmemoryBytes === 0) return undefined;
-    const isNearlyFull = budget.countedBytes > nearlyFull * maxmemoryBytes;
+    const { isNearlyFull } = budget.assess();
     const advice = settings.hasDefaultLimit
       ? containerAdvice
       : "Raise maxmemory on all members, or delete keys.";
     // A lease grant gets OOM before memory is full.
-    const isFull = (isNearlyFull && !budget.hasTooManyLeases) || budget.freeBytes() < 0;
-    if (clock.monotonicMs() - this.#lastOomMs < oomAlarmMs && isFull) {
+    const explainsOom = (isNearlyFull && !budget.hasTooManyLeases) || isFull(budget.reclaim().level);
+    if (clock.monotonicMs() - this.#lastOomMs < oomAlarmMs && explainsOom) {
       const detail = `Writes were refused with OOM in the last minute (maxmemory-policy ${maxmemoryPolicy}). ${advice}`;
       return { severity: "critical", summary: "memory is full", detail };
     }
@@ -113,12 +112,13 @@ function etcdDatabaseAlarm({ etcdDatabase: { conflict } }: ServerContext): Alarm
 
 function etcdQuotaAlarm({ replica, settings, budget }: ServerContext): Alarm | undefined {
   if (replica.store.etcdDatabase === 0) return undefined;
-  const advice = budget.isContainerFull ? containerAdvice : "Raise etcd-quota, or delete keys.";
-  if (budget.isOverEtcdQuota) {
+  const isContainerFull = settings.hasDefaultLimit && budget.reclaim().isContainerFull;
+  const advice = isContainerFull ? containerAdvice : "Raise etcd-quota, or delete keys.";
+  if (budget.refusesEtcdPuts()) {
     const detail = `Puts and lease grants of etcd clients are refused. ${advice}`;
     return { severity: "critical", summary: "the etcd database is full", detail };
   }
-  if (settings.etcdQuotaBytes === 0 || budget.etcdSize.usedBytes <= nearlyFull * settings.etcdQuotaBytes)
+  if (settings.etcdQuotaBytes === 0 || budget.etcdSize.usedBytes <= nearlyFullShare * settings.etcdQuotaBytes)
     return undefined;
   const detail = `Less than 10 % of etcd-quota is free. ${advice}`;
   return { severity: "warning", summary: "the etcd database is almost full", detail };

@@ -262,7 +262,7 @@ export class AccessControl {
     args: Arguments,
     isMemoryFull: boolean = false,
   ): Arguments {
-    const { budget, replica } = this.#server;
+    const { budget, replica, settings } = this.#server;
     const refusesLeases = command.isLogged && budget.hasTooManyLeases && replica.store.settings.hasBudgets;
     const isOneShard =
       port.isForClusterClients === true &&
@@ -281,7 +281,8 @@ export class AccessControl {
     if (!runsScript(inner)) return args;
     const prefixed = new BulkList();
     prefixed.addArguments(args, 0, at);
-    const isExhausted = isMemoryFull && replica.store.settings.hasBudgets && budget.isExhausted;
+    const mayBeExhausted = isMemoryFull && replica.store.settings.hasBudgets && settings.hasDefaultLimit;
+    const isExhausted = mayBeExhausted && budget.reclaim().level === "exhausted";
     let mode = refusesLeases ? "NOLEASE" : "AS";
     if (isMemoryFull) mode = isExhausted ? "EXHAUSTED" : "FULL";
     for (const word of ["KVORUM", mode, isOneShard ? user + oneShardSuffix : user]) prefixed.addText(word);

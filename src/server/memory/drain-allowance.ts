@@ -5,7 +5,7 @@ import { readWholeCommand } from "../../protocol/whole-command.ts";
 import type { Replica } from "../../replica/contract.ts";
 import type { Settings } from "../../settings/settings.ts";
 import type { MemoryBudget } from "./budget.ts";
-import { drainMarginShare } from "./drain-margin.ts";
+import { jobMarginBytes } from "./margins.ts";
 
 /** The queued commands of a transaction, and the bytes that they add according to their requests. */
 interface Transaction {
@@ -15,8 +15,8 @@ interface Transaction {
 
 interface Parts {
   readonly replica: Pick<Replica, "store">;
-  readonly settings: Pick<Settings, "maxmemoryBytes">;
-  readonly budget: Pick<MemoryBudget, "freeBytes" | "isExhausted">;
+  readonly settings: Pick<Settings, "maxmemoryBytes" | "hasDefaultLimit">;
+  readonly budget: Pick<MemoryBudget, "reclaim">;
 }
 
 /**
@@ -45,8 +45,8 @@ export class DrainAllowance {
   /** Whether a transaction may be executed in a full store. If so, counts it. */
   admits(transaction: Transaction): boolean {
     const { settings, budget } = this.#parts;
-    if (budget.isExhausted) return false;
-    const excessBytes = -budget.freeBytes();
+    if (settings.hasDefaultLimit && budget.reclaim().level === "exhausted") return false;
+    const excessBytes = -budget.reclaim().availableBytes;
     if (excessBytes <= this.#lowestBytes || settings.maxmemoryBytes !== this.#limitBytes) {
       this.#limitBytes = settings.maxmemoryBytes;
       this.#lowestBytes = excessBytes;
@@ -56,7 +56,7 @@ export class DrainAllowance {
     const size = transaction.growthBytes <= smallBytesMax ? "small" : "large";
     // The estimate can include overwritten data, and the measurement includes other writes, such as dead letters.
     const grownBytes = Math.min(this.#addedBytes[size], excessBytes - this.#lowestBytes);
-    if (grownBytes > Math.max(this.#limitBytes * allowanceShare, allowanceBytesMin)) return false;
+    if (grownBytes > jobMarginBytes(this.#limitBytes)) return false;
     this.#addedBytes[size] += this.#growthOf(transaction);
     return true;
   }
@@ -105,10 +105,6 @@ export class DrainAllowance {
   }
 }
 
-/** Each allowance as a fraction of maxmemory. The rest of a container's margin remains for deliveries and retries. */
-const allowanceShare = drainMarginShare / 4;
-/** Lets a small store allocate a few pages. */
-const allowanceBytesMin = 512 * 1024;
 const smallBytesMax = 512;
 /** How many keys are tracked, and their maximum length. Each write to another key counts as growth. */
 const keysMax = 1_024;

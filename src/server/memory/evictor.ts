@@ -3,8 +3,10 @@ import type { Clock } from "../../platform/clock.ts";
 import type { Replica } from "../../replica/contract.ts";
 import { type HeldClient, type HOLD, WaitList } from "../../replica/hold.ts";
 import type { Settings } from "../../settings/settings.ts";
+import type { Assessment } from "./assess.ts";
 import type { MemoryBudget } from "./budget.ts";
 import { EvictionQueue } from "./eviction-queue.ts";
+import { updatePressure } from "./releaser.ts";
 
 /** The settings for the memory limit and the eviction policy. */
 type MemorySettings = Pick<
@@ -14,10 +16,7 @@ type MemorySettings = Pick<
   Partial<Pick<Settings, "isMaxmemoryDefault">>;
 
 /** What the evictor needs from the memory budget. */
-type Budget = Pick<
-  MemoryBudget,
-  "countedBytes" | "updatePressure" | "restoreHeadroom" | "overdueBytes" | "overdueChanges"
->;
+type Budget = Pick<MemoryBudget, "assess" | "reclaim" | "overdueChanges">;
 
 /**
  * Keeps the data below maxmemory by evicting keys, if `maxmemory-policy` allows it. The member that receives
@@ -86,7 +85,7 @@ export class Evictor {
     this.#applySettings();
     this.#creditBytes = 0;
     this.#backlogBytes = this.isOn ? Math.max(0, this.#overBytes) : 0;
-    this.#budget.updatePressure();
+    this.#updatePressure();
     // New writes must not overtake the held ones.
     this.isBehind = this.#held.size > 0;
     if (this.isBehind) this.#clock.nextTurn(() => this.#release());
@@ -216,7 +215,7 @@ export class Evictor {
     this.#members = Math.max(1, status?.configuration.members.length ?? 1);
     this.#creditBytes = 0;
     this.#backlogBytes = Math.max(0, Math.min(this.#backlogBytes, this.#overBytes));
-    this.#budget.updatePressure();
+    this.#updatePressure();
     if (!this.#replica.availability.hasLeader) return;
     const queue = this.#queue;
     // After a failure, an empty command probes whether the log accepts commands again.
@@ -252,7 +251,7 @@ export class Evictor {
 
   /** The bytes by which the data exceeds maxmemory. */
   get #overBytes(): number {
-    return this.#budget.countedBytes - this.#settings.maxmemoryBytes;
+    return this.#budget.assess().countedBytes - this.#settings.maxmemoryBytes;
   }
 
   get #windowBytes(): number {
@@ -263,10 +262,13 @@ export class Evictor {
     return this.#overBytes > this.#backlogBytes + this.#windowBytes;
   }
 
+  #updatePressure(): void {
+    updatePressure(this.#replica.store.eviction, this.#settings.maxmemoryBytes, this.#budget);
+  }
+
   /** Evicts enough for the writes in flight plus some headroom, and stores the headroom in `#creditBytes`. */
   #evictForWrites(): void {
-    this.#budget.restoreHeadroom();
-    this.#trimHistory();
+    this.#trimHistory(this.#budget.reclaim("headroomBytes"));
     const { pendingWriteBytes, evictingBytes } = this.#queue;
     const deficitBytes = this.#overBytes + Math.min(pendingWriteBytes, this.#windowBytes) - evictingBytes;
     const freedBytes = deficitBytes > 0 ? this.#evict(deficitBytes) : 0;
@@ -278,8 +280,8 @@ export class Evictor {
    * Trims the change history, because evictions and overwrites can fill it faster than the leader's periodic
    * trimming.
    */
-  #trimHistory(): void {
-    if (this.#budget.overdueBytes === 0) return;
+  #trimHistory({ overdueBytes }: Assessment): void {
+    if (overdueBytes === 0) return;
     for (const compaction of this.#budget.overdueChanges()) this.#queue.compact(compaction);
   }
 
@@ -292,7 +294,7 @@ export class Evictor {
     // empty the cache.
     if (eviction.hasGarbage) eviction.tidy();
     if (eviction.hasGarbage) return 0;
-    this.#budget.updatePressure();
+    this.#updatePressure();
     const wanted = Math.min(bytes + this.#windowBytes / 4, this.#windowBytes, stepBytesMax);
     const victims = eviction.choose(wanted, limits.evictedPerCommand, this.#queue.goingKeys);
     for (const each of victims) this.#queue.evict(each, eviction.policy?.isVolatile === true);
@@ -335,7 +337,7 @@ export class Evictor {
     const deficitBytes = this.#overBytes - queue.evictingBytes - (isResponsible ? 0 : this.#windowBytes);
     const shouldEvict = isResponsible || this.#held.size > 0;
     if (shouldEvict && deficitBytes > 0 && queue.evictingBytes < this.#windowBytes && !queue.isFull) {
-      this.#trimHistory();
+      this.#trimHistory(this.#budget.assess());
       // If all candidates are in flight, their replies schedule the next step.
       const isWaiting = this.#evict(deficitBytes) === 0 && queue.evictingBytes > 0;
       if (!this.#isExhausted && !isWaiting) this.#scheduleStep();

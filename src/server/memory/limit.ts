@@ -2,6 +2,7 @@ import { commandsById } from "../../engine/commands/index.ts";
 import { requestGrowth } from "../../engine/executor/write-memory.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
+import { type Assessment, isFull } from "./assess.ts";
 
 /**
  * Checks whether memory is over maxmemory. Computing memory use takes longer than a small write, so each
@@ -10,14 +11,14 @@ import type { Command } from "../../protocol/commands/definition.ts";
  * reservations.ts.
  */
 export class MemoryLimit {
-  readonly #freeBytes: () => number;
+  readonly #reclaim: () => Assessment;
   /** Remaining bytes that are certain to fit without recomputing memory use. */
   #credit = 0;
   /** The maxmemory value for which the credit was computed. CONFIG SET may change the limit. */
   #limitBytes = 0;
 
-  constructor(computeFreeBytes: () => number) {
-    this.#freeBytes = computeFreeBytes;
+  constructor(reclaim: () => Assessment) {
+    this.#reclaim = reclaim;
   }
 
   /** Whether the limit is exceeded, so that a command that may allocate memory has to be refused. */
@@ -27,10 +28,10 @@ export class MemoryLimit {
       this.#credit -= bytes;
       return false;
     }
-    const freeBytes = this.#freeBytes();
+    const { level, availableBytes } = this.#reclaim();
     this.#limitBytes = limitBytes;
-    this.#credit = Math.max(0, freeBytes - bytes);
-    return freeBytes < 0;
+    this.#credit = Math.max(0, availableBytes - bytes);
+    return isFull(level);
   }
 
   /** Drops the credit at the end of an event loop iteration, since the memory in use may have changed. */

@@ -4,9 +4,10 @@ import type { Clock } from "../../platform/clock.ts";
 import type { Replica, Request, ScriptMemory } from "../../replica/contract.ts";
 import { WaitList } from "../../replica/hold.ts";
 import type { Settings } from "../../settings/settings.ts";
+import { isFull } from "./assess.ts";
 import type { MemoryBudget } from "./budget.ts";
-import { drainMarginShare } from "./drain-margin.ts";
 import type { Evictor } from "./evictor.ts";
+import { cacheScriptMarginBytes, pendingBytesMax } from "./margins.ts";
 
 const keptBySnapshot =
   "OOM command not allowed when used memory > 'maxmemory'. A running snapshot still needs the deleted data: try again later";
@@ -15,10 +16,7 @@ interface Parts {
   readonly replica: Replica;
   readonly clock: Clock;
   readonly settings: Pick<Settings, "maxmemoryBytes" | "hasDefaultLimit" | "writeTimeoutMs">;
-  readonly budget: Pick<
-    MemoryBudget,
-    "freeBytes" | "availableBytes" | "countedBytes" | "isExhausted" | "drainMarginBytes"
-  >;
+  readonly budget: Pick<MemoryBudget, "assess" | "reclaim" | "drainMarginBytes">;
   readonly evictor: Pick<Evictor, "isOn" | "awaitsLeader">;
 }
 
@@ -70,11 +68,12 @@ export class Reservations implements ScriptMemory {
     return this.#parts.settings.hasDefaultLimit;
   }
 
-  /** The free memory below maxmemory, computed once for each revision and event loop iteration. */
-  get freeBytes(): number {
+  /** Returns `Assessment.availableBytes`, computed once for each revision and event loop iteration. */
+  availableBytes(): number {
     const { budget, replica } = this.#parts;
     const { revision } = replica.store;
-    if (this.#counted?.revision !== revision) this.#counted = { revision, bytes: budget.availableBytes };
+    if (this.#counted?.revision !== revision)
+      this.#counted = { revision, bytes: budget.assess().availableBytes };
     return this.#counted.bytes;
   }
 
@@ -83,11 +82,10 @@ export class Reservations implements ScriptMemory {
     const { maxmemoryBytes, hasDefaultLimit } = settings;
     const unlimited = Number.POSITIVE_INFINITY;
     if (maxmemoryBytes === 0) return [unlimited, unlimited];
-    const { freeBytes } = this;
-    const marginBytes = maxmemoryBytes * drainMarginShare;
+    const freeBytes = this.availableBytes();
     // A cache is always full, and evicts keys after the scripts have run.
     if (evictor.isOn || evictor.awaitsLeader)
-      return [unlimited, Math.max(freeBytes, 0) + Math.max(marginBytes, cacheMarginBytesMin)];
+      return [unlimited, Math.max(freeBytes, 0) + cacheScriptMarginBytes(maxmemoryBytes)];
     const softBytes = Math.max(freeBytes, 0) + maxmemoryBytes * limits.pendingWritesShare;
     return [softBytes, hasDefaultLimit ? freeBytes + this.#parts.budget.drainMarginBytes : unlimited];
   }
@@ -105,7 +103,8 @@ export class Reservations implements ScriptMemory {
     const { replica, settings, budget, evictor } = this.#parts;
     const { persistence } = replica;
     if (!this.isLimited || persistence?.isSaving !== true || evictor.isOn) return false;
-    if (budget.freeBytes() >= 0 || budget.countedBytes > settings.maxmemoryBytes) return false;
+    const { level, countedBytes } = budget.reclaim();
+    if (!isFull(level) || countedBytes > settings.maxmemoryBytes) return false;
     if (this.#awaitsSnapshot) return true;
     this.#awaitsSnapshot = true;
     const release = (): void => {
@@ -132,15 +131,12 @@ export class Reservations implements ScriptMemory {
     const { settings, budget, evictor, replica } = this.#parts;
     if (this.#isWaiting) return true;
     if (settings.maxmemoryBytes > 0) {
-      const freeBytes = budget.freeBytes();
+      const { level, availableBytes } = budget.reclaim();
       const evicts = evictor.isOn || evictor.awaitsLeader;
       // The write gets OOM, so it need not wait. A script can still add data, which a container must survive.
-      if (freeBytes < 0 && !evicts && !mayDrain && (!settings.hasDefaultLimit || budget.isExhausted))
-        return false;
-      const minBytes =
-        settings.maxmemoryBytes * (evicts ? limits.cacheWritesShare : limits.pendingWritesShare);
-      // Half of the free memory is left as a margin for low estimates and for replication lag.
-      this.#shareBytes = Math.max(freeBytes / 2, minBytes) / this.#members;
+      const isRefused = isFull(level) && !evicts && !mayDrain;
+      if (isRefused && (!settings.hasDefaultLimit || budget.reclaim().level === "exhausted")) return false;
+      this.#shareBytes = pendingBytesMax(settings.maxmemoryBytes, availableBytes, evicts) / this.#members;
       if (this.#reservedBytes <= this.#shareBytes) return false;
       this.#isWaiting = replica.afterPendingWrites?.((areApplied) => this.#release(areApplied)) === true;
     }
@@ -167,6 +163,3 @@ export class Reservations implements ScriptMemory {
 
 const earlierWritesFailed =
   "CLUSTERDOWN earlier writes could not be committed: this was not applied, try again";
-
-/** Lets the scripts in flight store a few large values even in a small cache. */
-const cacheMarginBytesMin = 32 * 2 ** 20;

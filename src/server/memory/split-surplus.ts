@@ -15,7 +15,8 @@ export class SplitSurplus {
     this.#replica = replica;
   }
 
-  get bytes(): number {
+  /** Returns the surplus at the last tick, or now if a split has happened since. */
+  measure(): number {
     const { sweepAt, last } = this.#replica.store.shard.ownership;
     // A new shard gets its first writes before the next tick, so measure now.
     if (sweepAt !== undefined && last !== this.#measuredLast) this.tick();

@@ -9,7 +9,7 @@ import type { SettingsWriter } from "./settings-writer.ts";
 export interface DefaultMaxmemoryParts {
   readonly settings: Settings;
   readonly replica: Replica;
-  readonly budget: Pick<MemoryBudget, "countedBytes">;
+  readonly budget: Pick<MemoryBudget, "assess">;
   readonly evictor: Pick<Evictor, "wasWithinDefault" | "reconfigure">;
   readonly logger: Logger;
   readonly nodeId: string;
@@ -77,7 +77,7 @@ export class DefaultMaxmemory {
     if (!settings.hasDefaultLimit) {
       // With a configured limit, the data can grow beyond the recorded default, so clear that record.
       if (replica.leads) this.#store(withinRow, 0);
-    } else if (budget.countedBytes <= settings.maxmemoryBytes || this.#keepsEvicting) {
+    } else if (budget.assess().countedBytes <= settings.maxmemoryBytes || this.#keepsEvicting) {
       if (replica.leads) this.#store(withinRow, settings.maxmemoryBytes);
       if (this.#stored(withinRow) <= this.#ownBytes) this.#hasShrunk = false;
     } else if (!evictor.wasWithinDefault && !this.#hasLoggedExcess) {

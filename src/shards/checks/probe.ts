@@ -46,7 +46,7 @@ export class SplitProbe {
     const { residentBytes, gapBytes } = replica.store;
     const bytes = Math.max(0, own.info.bytes - gapBytes);
     const common = {
-      freeBytes: settings.maxmemoryBytes - server.budget.countedBytes,
+      freeBytes: settings.maxmemoryBytes - server.budget.assess().countedBytes,
       residentBytes,
       excludesProcess:
         !settings.isMaxmemoryDefault && settings.maxmemoryBytes > 0 && settings.maxmemoryScope === "data",

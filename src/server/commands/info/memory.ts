@@ -28,7 +28,8 @@ interface MemoryMetrics {
 
 function memoryMetricsOf(server: ServerContext): MemoryMetrics {
   const { replica, stats, parts, clientMemory, settings } = server;
-  server.budget.collectGarbage();
+  server.releaser.collectGarbage();
+  const { programBytes, dataBytes, etcdBytes } = server.budget.assess();
   const used = server.usedBytes();
   let keys = 0;
   for (let db = 0; db < replica.store.settings.databases; db++) keys += replica.store.keyspace(db).keys;
@@ -36,12 +37,12 @@ function memoryMetricsOf(server: ServerContext): MemoryMetrics {
     used,
     keys,
     peak: Math.max(used, stats.peakBytes),
-    empty: server.budget.programBytes,
+    empty: programBytes,
     resident: parts.process.residentBytes(),
-    dataset: server.budget.dataBytes,
+    dataset: dataBytes,
     clients: clientMemory.bytes,
     most: settings.maxmemoryBytes,
-    etcd: server.budget.etcdBytes,
+    etcd: etcdBytes,
   };
 }
 

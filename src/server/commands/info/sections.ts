@@ -95,11 +95,11 @@ function count(clients: Iterable<ClientContext>, matches: (client: ClientContext
 
 function memoryFields(server: ServerContext): Field[] {
   const { parts, stats, settings, replica, clientMemory } = server;
-  server.budget.collectGarbage();
+  server.releaser.collectGarbage();
   const used = server.usedBytes();
   const peak = Math.max(used, stats.peakBytes);
   const resident = parts.process.residentBytes();
-  const dataset = server.budget.dataBytes;
+  const { programBytes, dataBytes: dataset, etcdBytes } = server.budget.assess();
   const { scriptBytes, libraryBytes } = replica.store.scripting;
   return [
     ...bytesFields("used_memory", used),
@@ -107,7 +107,7 @@ function memoryFields(server: ServerContext): Field[] {
     ...bytesFields("used_memory_peak", peak),
     ["used_memory_peak_perc", percent(used, peak)],
     ["used_memory_overhead", used - dataset],
-    ["used_memory_startup", server.budget.programBytes],
+    ["used_memory_startup", programBytes],
     ["used_memory_dataset", dataset],
     ["used_memory_dataset_perc", percent(dataset, used)],
     ...bytesFields("total_system_memory", parts.process.systemBytes),
@@ -126,7 +126,7 @@ function memoryFields(server: ServerContext): Field[] {
     ["maxmemory_policy", settings.maxmemoryPolicy],
     ["mem_fragmentation_ratio", (resident / Math.max(1, used)).toFixed(2)],
     ["mem_fragmentation_bytes", resident - used],
-    ["mem_not_counted_for_evict", clientMemory.bytes + server.budget.etcdBytes],
+    ["mem_not_counted_for_evict", clientMemory.bytes + etcdBytes],
     ["mem_history", replica.store.history.bytes],
     ["lazyfree_pending_objects", 0],
     ["mem_clients_slaves", 0],
