@@ -71,6 +71,14 @@ for (const role of ["leader", "follower"] as const)
     await checkSequences(run.node, testSize(1, 2));
   });
 
+test("the writes of a transaction that contains UNWATCH do not abort a later one", async () => {
+  using time = new VirtualTime();
+  await using node = await VirtualNode.start(time);
+  const send = node.connect();
+  await send("WATCH k; MULTI; SET k 1; UNWATCH; EXEC; DEL k");
+  assert.equal((await send(`WATCH k; SET other 1; ${increment}`)).at(-1), "1");
+});
+
 test("a redirected WATCH aborts the transaction in its pipeline, and no later one", async () => {
   await using run = await start("follower", moved);
   const [plain, repeating] = [run.node.connect(), run.node.connect()];

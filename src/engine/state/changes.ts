@@ -105,6 +105,8 @@ export class Changes {
     return () => {
       this.#listeners.delete(listener);
       this.hasListeners = this.#listeners.size > 0;
+      // The last listener can leave inside a transaction, as with UNWATCH. Its changes must not reach a later one.
+      if (!this.hasListeners) this.#clear();
     };
   }
 
@@ -178,7 +180,6 @@ export class Changes {
   /** Discards the pending changes of a transaction that was undone. */
   drop(): void {
     this.onDrop?.();
-    this.#packed.length = 0;
     this.#clear();
   }
 
@@ -197,6 +198,7 @@ export class Changes {
   #clear(): void {
     this.#pending = [];
     this.#pendingBytes = 0;
+    if (this.#packedCount > 0) this.#packed.length = 0;
     this.#packedCount = 0;
   }
 }
