@@ -45,7 +45,8 @@ for (const { title, file, test: name } of differencesElsewhere) {
 
 test("the document has a row for each difference, and no other", () => {
   const titles = [...knownDifferences, ...differencesElsewhere].map(({ title }) => title);
-  const rows = [...rowsOf(section("Redis commands", limitsPage)), ...rowsOf(section("Differences"))];
+  const tables = section("Differences").match(/^\| Case \|.*(?:\n\|.*)*/gm)!;
+  const rows = [section("Redis commands", limitsPage), ...tables].flatMap(rowsOf);
   assert.deepEqual(rows.sort(), titles.sort());
 });
 
