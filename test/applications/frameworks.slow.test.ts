@@ -1,51 +1,19 @@
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
-import { once } from "node:events";
-import { join } from "node:path";
-import { text } from "node:stream/consumers";
 import { test } from "node:test";
-import { type Program, requireProgram, requirePythonModule } from "../support/programs.ts";
+import { requirePythonModule } from "../support/programs.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { until, workloadTimeoutMs } from "../support/until.ts";
-import { type Store, threeMembers } from "./stores.ts";
+import { celery, sidekiq, start } from "./framework-programs.ts";
+import { threeMembers } from "./stores.ts";
 
 const backlog = 200_000;
 /** The number of jobs that are processed before the leader is killed, and again after it. */
 const jobsPerPhase = 200;
 const timeout = 290_000;
-const folder = join(import.meta.dirname, "../../../test/applications/frameworks");
 
-/** Starts a program of the `frameworks` folder. `output` resolves when it exits, and rejects if it fails. */
-function start(interpreter: Program, file: string, { address }: Store, args: readonly unknown[]) {
-  const child = spawn(interpreter.path, [join(folder, file), ...args.map(String)], {
-    cwd: folder,
-    env: {
-      ...process.env,
-      REDIS_URL: `redis://${address.host}:${address.port}/0`,
-      PYTHONDONTWRITEBYTECODE: "1",
-    },
-  });
-  const output = Promise.all([once(child, "exit"), text(child.stdout), text(child.stderr)]).then(
-    ([[code], stdout, stderr]) => {
-      assert.equal(code, 0, `${file} ${args[0]}: ${stdout.slice(0, 2_000)}${stderr.slice(0, 2_000)}`);
-      return stdout.trim();
-    },
-  );
-  return { child, output };
-}
+const rq = { name: "RQ", file: "rq_app.py", interpreter: requirePythonModule("rq") };
 
-const ruby = requireProgram("ruby");
-const queues = [
-  { name: "Celery", file: "celery_app.py", interpreter: requirePythonModule("celery") },
-  { name: "RQ", file: "rq_app.py", interpreter: requirePythonModule("rq") },
-  {
-    name: "Sidekiq",
-    file: "sidekiq_app.rb",
-    interpreter: { path: ruby.path, skip: requireProgram("sidekiq").skip },
-  },
-];
-
-for (const { name, file, interpreter } of queues)
+for (const { name, file, interpreter } of [celery, rq, sidekiq])
   test(`${name} works on a backlog through a leader kill, and clears it`, { ...interpreter, timeout }, () =>
     threeMembers.lend(async (store) => {
       const run = (...args: unknown[]) => start(interpreter, file, store, args).output;

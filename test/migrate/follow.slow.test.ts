@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import { readFileSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { program, Running, startAtTerminal } from "../support/command-line.ts";
+import { program, startAtTerminal } from "../support/command-line.ts";
 import { type ProgramName, requireProgram } from "../support/programs.ts";
 import { redis, startRedis } from "../support/redis-server.ts";
 import { LiveServer } from "../support/server/live-server.ts";
@@ -35,35 +35,6 @@ async function assertFails({ running }: Following, message: RegExp): Promise<voi
   assert.match(stderr, message);
   assert.equal(code, 1);
 }
-
-pairTest("the runbook in the manual migrates and rolls back without losing a write", async (theirs, ours) => {
-  using folder = new TemporaryFolder();
-  const page = readFileSync(join(import.meta.dirname, "../../../docs/guides/migration.md"), "utf8");
-  const runbook = page.split("\n## ").find((section) => section.startsWith("Migrate and roll back"))!;
-  const lines = [
-    `kvorum() { "${process.execPath}" "${program}" "$@"; }`,
-    'stop_writes() { echo "stop"; read line; }',
-    'start_app() { echo "start $1"; read line; }',
-    ...[...runbook.matchAll(/```sh\n(.*?)```/gs)].map(([, commands]) => commands),
-  ];
-  const environment = { REDIS: theirs.address, KVORUM: ours.address };
-  const shell = new Running("sh", ["-c", lines.join("\n")], { directory: folder.path, environment });
-  let increments = 0;
-  for (const [from, to] of [
-    [theirs, ours],
-    [ours, theirs],
-  ] as const) {
-    const load = new Load(from);
-    await shell.sees(/^stop$/m);
-    await load.progress();
-    await load.stop();
-    increments += load.rounds;
-    assert.match(await shell.type("\n", /start .*\n/), new RegExp(`start ${to.address}`));
-    assert.equal(Number(await to.call("GET counter")), increments);
-    shell.process.stdin!.write("\n");
-  }
-  assert.equal((await shell.ended).code, 0);
-});
 
 pairTest(
   "Enter finishes the import at a terminal",

@@ -1,9 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { engineVersionMax } from "../../src/engine/version.ts";
+import type { VersionHold } from "../../src/cli/cluster/version-hold.ts";
+import { engineVersionHoldMin, engineVersionMax } from "../../src/engine/version.ts";
 import type { MergeProgress } from "../../src/peers/actions/operations.ts";
+import { runKvorum, startKvorum } from "../support/command-line.ts";
+import { reservePort } from "../support/ports.ts";
 import { callAt, outputOf, runAt } from "../support/sharded-tools.ts";
 import { ShardedCluster } from "../support/shards.ts";
+import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { poll, until } from "../support/until.ts";
 
 const held = engineVersionMax - 1;
@@ -28,14 +32,18 @@ async function restart(cluster: ShardedCluster, id: string, flags: Record<string
   await (await cluster.startNode(id, flags)).ready;
 }
 
+function transferTo(cluster: ShardedCluster, id: string): Promise<void> {
+  return until(
+    async () => (await callAt(cluster, await cluster.leaderOf(0), "KVORUM", "TRANSFER", id)) === "OK",
+  );
+}
+
 test("one member holds the engine version until it restarts without the setting, and cannot lower it again", async () => {
   await using cluster = await ShardedCluster.start(3, hold);
   await until(() => versionsOf(cluster).every((version) => version === held));
   for (const id of ["n1", "n2"]) await restart(cluster, id, noHold);
   for (const leader of ["n3", "n1"]) {
-    await until(
-      async () => (await callAt(cluster, await cluster.leaderOf(0), "KVORUM", "TRANSFER", leader)) === "OK",
-    );
+    await transferTo(cluster, leader);
     assert.equal(await settledVersion(cluster), held, `${leader} leads`);
   }
   assert.match(
@@ -56,6 +64,58 @@ test("one member holds the engine version until it restarts without the setting,
     outputOf(await runAt(cluster, "n1", "status")),
     /The upgrade to .* cannot be undone, .* on n3, n4 is/,
   );
+});
+
+test("the lowest hold applies, whichever member leads, and a new command names a member that withholds it", async () => {
+  await using cluster = await ShardedCluster.start(3, { "engine-version-max": String(engineVersionHoldMin) });
+  await restart(cluster, "n1", hold);
+  await restart(cluster, "n3", noHold);
+  for (const leader of ["n1", "n2", "n3"]) {
+    await transferTo(cluster, leader);
+    assert.equal(await settledVersion(cluster), engineVersionHoldMin, `${leader} leads`);
+    const reply = await callAt(
+      cluster,
+      "n3",
+      "XADD",
+      "stream",
+      "IDMP",
+      "producer",
+      "1",
+      "*",
+      "field",
+      "value",
+    );
+    assert.match(String(reply), /needs a newer release than engine-version-max allows on n2/);
+  }
+  await cluster.kill("n2");
+  for (const id of ["n1", "n3"]) await restart(cluster, id, noHold);
+  assert.equal(await settledVersion(cluster), engineVersionHoldMin, "no running member has heard from n2");
+
+  await restart(cluster, "n2", hold);
+  await until(() => versionsOf(cluster).every((version) => version > engineVersionHoldMin));
+  assert.equal(await settledVersion(cluster), held);
+});
+
+test("a learner holds the engine version until it is removed", async () => {
+  await using cluster = await ShardedCluster.start(1, hold);
+  await (await cluster.startNode("n2", { "replica-of": cluster.peerOf("n1") })).ready;
+  await restart(cluster, "n1", noHold);
+  assert.equal(await callAt(cluster, "n2", "SET", "key", "value"), "OK");
+  assert.equal(await settledVersion(cluster), held);
+  outputOf(await runAt(cluster, "n1", "member", "remove", "n2"));
+  await until(() => cluster.nodes.get("n1")!.replica.store.version === engineVersionMax);
+});
+
+test("a supervisor passes the hold to the members of all shards", async () => {
+  using folder = new TemporaryFolder();
+  const port = await reservePort(2);
+  const args = ["cluster", "--nodes=1", "--shards=2", `--dir=${folder.path}`, `--base-port=${port}`];
+  await using running = startKvorum(args, { environment: { KVORUM_ENGINE_VERSION_MAX: String(held) } });
+  await running.sees(/Ctrl-C/);
+  const status = JSON.parse(outputOf(await runKvorum(["status", "--json", "-c", `127.0.0.1:${port}`])));
+  const { engineVersion, members, canRollBack } = status.engineVersionHold as VersionHold;
+  assert.deepEqual([engineVersion, members, canRollBack], [held, ["n1", "n1.1"], true]);
+  await running.stop();
 });
 
 test("a shard that has been upgraded is not merged into one that is held", async () => {
