@@ -3,16 +3,32 @@ import { releases } from "../../support/old-release.ts";
 import type { Build } from "./build.ts";
 import { Player, unsupported } from "./player.ts";
 import { loadBuild } from "./release-build.ts";
+import { blockedScenarios } from "./scenarios/blocked.ts";
+import { commandScenarios } from "./scenarios/commands.ts";
 import { costScenarios } from "./scenarios/costs.ts";
+import { documentScenarios } from "./scenarios/documents.ts";
+import { expiryScenarios } from "./scenarios/expiry.ts";
 import { generatedScenarios } from "./scenarios/generated.ts";
+import { internalScenarios } from "./scenarios/internal.ts";
+import { luaScenarios } from "./scenarios/lua.ts";
+import { returnScenarios } from "./scenarios/returns.ts";
 import { ruleScenarios } from "./scenarios/rules.ts";
 import type { Scenario } from "./scenarios/scenario.ts";
+import { streamScenarios } from "./scenarios/streams.ts";
 import { workloadScenarios } from "./scenarios/workloads.ts";
 import { type Recording, type TranscriptFile, transcriptFiles, writeTranscriptFile } from "./transcript.ts";
 
 const scenariosByFile: Readonly<Record<TranscriptFile, readonly Scenario[]>> = {
+  commands: [
+    ...commandScenarios,
+    ...internalScenarios,
+    ...streamScenarios,
+    ...expiryScenarios,
+    ...returnScenarios,
+  ],
+  libraries: [...luaScenarios, ...documentScenarios],
   costs: [...workloadScenarios, ...costScenarios],
-  random: generatedScenarios,
+  random: [...generatedScenarios, ...blockedScenarios],
   rules: ruleScenarios,
 };
 

@@ -21,7 +21,7 @@ const callingScript = "local reply = redis.pcall(unpack(ARGV)) return {os.clock(
 /** Executes the actions of one scenario on a new engine. README.md describes them. */
 export class Player {
   readonly #build: Build;
-  readonly #client: EngineClient;
+  #client: EngineClient;
 
   constructor(version: number, build: Build = currentBuild) {
     this.#build = build;
@@ -32,7 +32,13 @@ export class Player {
   /** Executes an action, and returns its result as one line. */
   play(action: string): string {
     if (action === "state") return this.#build.stateHash(this.#client.engine);
-    const [mode = ""] = action.split(" ", 1);
+    if (action === "reload") return this.#reload();
+    const [mode = "", number] = action.split(" ", 2);
+    if (mode === "select" || mode === "wait") {
+      if (mode === "select") this.#client.db = Number(number);
+      else this.#client.now += Number(number);
+      return "OK";
+    }
     const commands = parseCommands(action.slice(mode.length + 1));
     if (mode === "entry") return this.#applyEntry(commands);
     const sent = mode === "script" ? commands.map(inScript) : commands;
@@ -40,6 +46,12 @@ export class Player {
     this.#client.now += intervalMs;
     assert.match(mode, /^(alone|multi|script)$/);
     return mode === "alone" ? this.#execute(sent) : this.#transact(sent);
+  }
+
+  #reload(): string {
+    const { engine, now, db } = this.#client;
+    this.#client = Object.assign(new this.#build.EngineClient(this.#build.loadedCopy!(engine)), { now, db });
+    return this.play("state");
   }
 
   #supports(words: Buffer[]): boolean {

@@ -4,7 +4,7 @@ import { pathToFileURL } from "node:url";
 import type { Execution, Handler } from "../../../src/engine/executor/execution.ts";
 import type { Executor } from "../../../src/engine/executor/executor.ts";
 import { collectionFlag, rawFlag } from "../../../src/engine/storage/memory/record.ts";
-import { firstRelease, releaseFolder, secondRelease } from "../../support/old-release.ts";
+import { firstRelease, releaseFolder, secondRelease, thirdRelease } from "../../support/old-release.ts";
 import { type Build, currentBuild } from "./build.ts";
 
 /** Loads the engine of a release. */
@@ -15,13 +15,14 @@ export async function loadBuild(commit: string): Promise<Build> {
     "test/support/engine/harness",
     "src/engine/snapshot/state-hash",
     "src/replica/apply/applier",
+    ...(commit === thirdRelease ? [] : ["test/support/engine/snapshot-chunks"]),
   ];
   return { ...(await load(commit, paths)), supports: currentBuild.supports, transact: currentBuild.transact };
 }
 
 /** The first release has one engine version and no work limit. */
 async function loadFirstBuild(): Promise<Build> {
-  const paths = ["test/engine-harness", "src/engine/commands/index"];
+  const paths = ["test/engine-harness", "src/replica/applier", "src/engine/commands/index"];
   const modules = await load<{ engineHandlers: Record<string, Handler> }>(firstRelease, paths);
   return {
     ...modules,

@@ -1,3 +1,3 @@
 import { testReplay } from "./replay.ts";
 
-testReplay(["random"]);
+testReplay(["commands", "libraries", "random"]);

@@ -42,7 +42,7 @@ before(() => {
       for (const recording of running) readers.get(name)!.add(recording);
       return weight;
     };
-    return [name, { valueOf: read }];
+    return [name, { valueOf: read, toString: read }];
   });
   const ProbedPlayer = engine.load(Object.fromEntries(probes));
   for (const recording of recordings) {

@@ -4,16 +4,24 @@ const needsGrowthLimit = "It has no effect without KVORUM SCRIPTGROWTH, which ve
 
 /** The weights and replay rules whose mutation changes no transcript, with their released values and the reason. */
 export const undetected: Readonly<Record<string, string>> = {
-  "stepsPerShortElement = 400": onlySlices,
-  "stepsPerRevokedKey = 8000": onlySlices,
-  "stepsPerLegacyOperation = 20000": onlyProposals,
+  "engine/costs.ts: stepsPerShortElement = 400": onlySlices,
+  "engine/costs.ts: stepsPerRevokedKey = 8000": onlySlices,
+  "engine/costs.ts: stepsPerLegacyOperation = 20000": onlyProposals,
+  "engine/commands/stream/streams.ts: x.work += workMaxOf(x) / 2 = 2":
+    "It is charged only outside transactions, where a trim does not count toward interrupting a log entry.",
+  "engine/etcd/range-reader.ts: stepsPerKeyRead = 2": onlySlices,
+  "engine/etcd/writes.ts: stepsOfChange = 4": onlySlices,
+  "engine/scripts/pubsub-commands.ts: state.budget.charge(stepsPerMessage + 2 * args.to) = 2":
+    "It counts toward `limits.transactionWriteWorkMax`, which a script reaches only with gigabytes of messages.",
+  "lua/library/load.ts: spendExtra(budget.rules.hasCalibratedCosts ? 60 * length : 20 * Math.max(length - 5 * textLength, 0)) (2) = 20":
+    "Version 7 charges it to `Rules.overdraft`, which no result shows until it is used up.",
 
   "collections = 4": "No code reads it: the commands have `since: 4`.",
   "history = 5": "The engine does not read it: the commands have `since: 5`.",
   "applications = 7": "In the engine it only affects RESTORE and scripts, which version 1 lacks.",
   "longCommands = 8": onlyProposals,
   "storedSettings = 8": onlyProposals,
-  "snapshotFormat8 = 8": "It selects the format of snapshot files, which transcripts do not write.",
+  "snapshotFormat8 = 8": "It selects the format of snapshots, whose bytes are not recorded.",
   "leasesSurviveOutages = 8": onlyProposals,
   "shards = 8": onlyProposals,
   "scriptPageLimits = 9": onlyProposals,
@@ -21,5 +29,5 @@ export const undetected: Readonly<Record<string, string>> = {
   "copyGrowthLimits = 9": needsGrowthLimit,
   "deliveryGrowthLimits = 9": needsGrowthLimit,
   "linkSessions = 9": onlyProposals,
-  "savedAccesses = 11": "It decides what snapshot files include, which transcripts do not write.",
+  "savedAccesses = 11": "It adds the LRU or LFU statistics to snapshots, which are not replicated state.",
 };

@@ -1,6 +1,7 @@
+import { encodeArguments } from "../../../../src/engine/executor/transaction.ts";
 import type { Draft, MessageName } from "../../../../src/etcd/messages/schema.ts";
 import { encoded } from "../../../support/etcd/engine-calls.ts";
-import { formatWord } from "../syntax.ts";
+import { formatWord, parseCommands } from "../syntax.ts";
 
 /** A sequence of actions for a new engine. */
 export interface Scenario {
@@ -20,4 +21,12 @@ export function scenario(title: string, versions: Scenario["versions"], text: st
 /** Formats an etcd request as one word. Concatenating two such words combines their repeated fields. */
 export function etcdRequest<Name extends MessageName>(name: Name, message: Draft<Name>): string {
   return formatWord(encoded(name, message));
+}
+
+/** Formats commands as the arguments of EXEC in a log entry, which follow the watched keys. */
+export function queued(db: number, commands: string): string {
+  return parseCommands(commands)
+    .map((words) => encodeArguments(words))
+    .map(({ bytes, from, to }) => `${db} ${formatWord(bytes.subarray(from, to))}`)
+    .join(" ");
 }
