@@ -41,6 +41,15 @@ test("a stop completes the pipelines of the REST API and the dashboard, and time
   await stopped;
 });
 
+test("a stop ends CLIENT PAUSE before it waits for REST requests", async () => {
+  await using node = await startNode({ restListen: 0 });
+  await call(node.rest.url, "CLIENT", "PAUSE", 3_600_000, "WRITE");
+  const result = call(node.rest.url, "INCR", "n");
+  await until(async () => /blocked_clients:1/.test(String(await call(node.rest.url, "INFO"))));
+  await node.stop();
+  assert.equal(await result, 1);
+});
+
 test("a stopping node answers one more request on each connection, and says that it closes", async () => {
   using patience = lowerLimits({ drainIdleMs: 60_000, drainOpeningMs: 60_000, drainRequestMsMax: 60_000 });
   using folder = new TemporaryFolder();
@@ -75,6 +84,21 @@ test("a stopping node answers one more request on each connection, and says that
   patience[Symbol.dispose]();
   await using restarted = await startNode({ restListen: 0, data: folder.path });
   assert.deepEqual(await call(restarted.rest.url, "MGET", "n", "last", "late"), ["3", "1", null]);
+});
+
+test("a client that only reads after the port has closed gets its whole response", async () => {
+  using _ = lowerLimits({ drainReadMsMax: 60_000, drainMsMax: 60_000, stopWorkMsMax: 60_000 });
+  await using node = await startNode({ restListen: 0 });
+  const value = "x".repeat(1_000_000);
+  await call(node.rest.url, "SET", "big", value);
+  const response = await post(`${node.rest.url}/pipeline`, Array(30).fill(["GET", "big"]));
+  const idle = await Peer.open(restPortOf(node));
+  const stopped = node.stop();
+  // By then, the node has checked its connections many times.
+  await idle.closed;
+  const results = (await response.json()) as { result: string }[];
+  assert.equal(results.filter(({ result }) => result === value).length, 30);
+  await stopped;
 });
 
 test("a stop executes the whole pipeline of a client that does not read, and none of an incomplete request", async () => {

@@ -96,6 +96,7 @@ describe("a stopping member", () => {
   before(async () => {
     const ms = 60_000;
     patience = lowerLimits({
+      handOverMsMax: ms,
       shutdownMsMax: ms,
       drainMsMax: ms,
       drainRequestMsMax: ms,

@@ -103,6 +103,21 @@ test("every blocking command of every accepted request times out, and only the l
   assert.ok((await closed) < limits.drainRequestMsMax);
 });
 
+test("a connection whose response had begun before the stop may send one more request after it", async () => {
+  await using node = await start();
+  const pauseMs = 1_000;
+  const http = node.open();
+  await http.call("POST /setrange/big/1000000/x");
+  await http.call(`POST /client/pause/${pauseMs}/write`);
+  sendPipeline(http, "GET big", "INCR first");
+  await node.pass(marginMs);
+  const closed = node.close();
+  await node.pass(pauseMs + limits.drainIdleMs - 2 * marginMs);
+  http.send("POST /incr/last");
+  await closed;
+  assert.deepEqual(["first", "last"].map(node.exists), [true, true]);
+});
+
 test("a subscription ends at once", async () => {
   await using node = await start();
   const subscriber = node.open().send("POST /subscribe/news");

@@ -60,6 +60,29 @@ test("IDs count as memory, which later writes free after they have expired", () 
   assert.equal(infoOf(client), "100 100 1 1 1001 0");
 });
 
+test("IDs expire by the wall clock, also if that differs from the cluster time", () => {
+  for (const aheadMs of [3_600_000, -200_000]) {
+    const client = newestClient();
+    client.now += 1_000_000;
+    assert.ok(client.engine.setWallAhead(aheadMs));
+    const id = add(client, "p", "1");
+    client.now += 99_999;
+    assert.equal(add(client, "p", "1"), id);
+    client.now++;
+    assert.notEqual(add(client, "p", "1"), id);
+  }
+});
+
+test("a trim frees expired IDs", () => {
+  const client = newestClient();
+  for (const iid of ["1", "2"]) add(client, "p", iid.repeat(1_000));
+  const usage = () => Number(client.reply("MEMORY", "USAGE", "s"));
+  const full = usage();
+  client.now += 100_000;
+  client.run("XTRIM", "s", "MAXLEN", 1);
+  assert.ok(usage() < full - 4_000, `${usage()} of ${full}`);
+});
+
 test("a script that is rolled back leaves no ID, and COPY and RENAME keep them", () => {
   const client = newestClient();
   const id = add(client, "p", "kept");
