@@ -24,6 +24,8 @@ const starts = [
   { prefix: ["WATCH k"], withoutLog: 3, atMember: 2 },
   { prefix: ["WATCH k", "MULTI"], withoutLog: testSize(2, 3), atMember: testSize(1, 2) },
 ];
+/** Longer sequences are only sent as a pipeline, which takes far less time. */
+const unpipelinedLengthMax = testSize(2, 3);
 /** Reveals the state in which a sequence ends. */
 const suffix = ["MULTI", "INCR k", "EXEC", "INCR k"];
 
@@ -63,7 +65,7 @@ async function checkAll(target: Target, prefix: readonly string[], lengthMax: nu
   for (const sequence of transactionSequences(lengthMax))
     for (const exists of [false, true]) {
       if (sequence.includes("expiry") && !(exists && target.expiry)) continue;
-      for (const isPipelined of [true, false])
+      for (const isPipelined of sequence.length <= unpipelinedLengthMax ? [true, false] : [true])
         await check(target, [...prefix, ...sequence, ...suffix], exists, isPipelined);
     }
 }
