@@ -80,7 +80,7 @@ export function takeCensus(
       found.set(content, own);
     };
     for (const key of Object.keys(value)) inspect(key, Object.getOwnPropertyDescriptor(value, key)!.value);
-    for (const name of privateFields) inspect(name.slice(1), readPrivate(value, name));
+    for (const name of privateFields) inspect(name.slice(1), privateField(value, name));
   }
 
   // The loop also reaches the objects that it adds, in breadth-first order.
@@ -131,7 +131,10 @@ setFlagsFromString("--allow-natives-syntax");
  * Reads a private field with the intrinsic of V8's debugger, which is many times faster than the inspector. It throws
  * if a class and its base class declare the same name.
  */
-const readPrivate = new Function("value", "name", "return %GetPrivateMember(value, name)") as (
-  value: object,
-  name: string,
-) => unknown;
+export const privateField: ReadField = new Function(
+  "value",
+  "name",
+  "return %GetPrivateMember(value, name)",
+) as ReadField;
+
+type ReadField = <Value = object>(value: object, name: string) => Value;

@@ -1,3 +1,4 @@
+import { shuffled } from "../chance.ts";
 import type { Prng } from "../prng.ts";
 
 /** A blocked direction between two nodes. */
@@ -34,7 +35,7 @@ export function cutsOf(
   first: string = random.pick(ids),
 ): Cut[] {
   const others = ids.filter((id) => id !== first);
-  const order = [first, ...shuffled(others, random)];
+  const order = [first, ...shuffled(random, others)];
   const place = (id: string) => order.indexOf(id);
   const split = 1 + random.below(Math.max(1, ids.length - 1));
   const isCut = rules[shape];
@@ -65,13 +66,3 @@ const rules: Readonly<Record<PartitionShape, Rule>> = {
     return distance !== 1 && distance !== count - 1;
   },
 };
-
-/** Returns a randomly shuffled copy. */
-export function shuffled<T>(list: readonly T[], random: Prng): T[] {
-  const result = [...list];
-  for (let i = result.length - 1; i > 0; i--) {
-    const other = random.below(i + 1);
-    [result[i], result[other]] = [result[other]!, result[i]!];
-  }
-  return result;
-}

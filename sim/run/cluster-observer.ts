@@ -17,6 +17,7 @@ import { MembersInForce } from "../checkers/cluster/members-in-force.ts";
 import type { Observation } from "../checkers/cluster/observation.ts";
 import { SnapshotWaits } from "../checkers/cluster/snapshot-waits.ts";
 import type { SentVote } from "../checkers/cluster/votes.ts";
+import { miscountedMemory } from "../checkers/memory/index.ts";
 import { Settlement } from "../checkers/settlement.ts";
 import { WatchedTransactions } from "../checkers/watched-transactions.ts";
 import type { SimProcess } from "../machine/process.ts";
@@ -63,6 +64,7 @@ export class ClusterObserver implements NodeObserver {
   /** Called when a node refused or failed to start. */
   onRefused: (nodeProcess: NodeProcess, error: unknown) => void = () => {};
   onDied: (nodeProcess: NodeProcess) => void = () => {};
+  readonly #memory = new Violations("memory");
   readonly #world: SimWorld;
   readonly #nodes: readonly SimNode[];
   readonly #time: TimeObserver;
@@ -161,7 +163,12 @@ export class ClusterObserver implements NodeObserver {
       ...[this.checkers, this.raftObserver, this.memberChanges, this.membersInForce, this.snapshotWaits],
       ...[this.bounds, this.settlement, this.watchedTransactions],
     ];
-    return [...this.violations.all, ...this.#time.finish(), ...all.flatMap((checker) => checker.finish())];
+    return [
+      ...this.violations.all,
+      ...this.#memory.all,
+      ...this.#time.finish(),
+      ...all.flatMap((checker) => checker.finish()),
+    ];
   }
 
   // Events from the nodes
@@ -230,8 +237,11 @@ export class ClusterObserver implements NodeObserver {
     this.hash(nodeProcess);
   }
 
-  /** Reports the hash of a node's current state. Must be called between two entries. */
+  /** Reports the hash of a node's current state, and recounts its memory. Must be called between two entries. */
   hash(nodeProcess: NodeProcess): void {
+    const { id, server, engine } = nodeProcess;
+    if (server !== undefined)
+      for (const text of miscountedMemory(server, engine!)) this.#memory.add(`On ${id}, ${text}.`);
     const hash = nodeProcess.stateHash();
     this.checkers.states.applied(nodeProcess.id, nodeProcess.member!.appliedIndex, hash);
     this.#world.trace.mix(Number.parseInt(hash.slice(0, 8), 16));

@@ -1,5 +1,5 @@
 import type { Change, Configuration, Member } from "../../src/raft/configuration.ts";
-import { shuffled } from "../network/partition.ts";
+import { shuffled } from "../chance.ts";
 import type { Prng } from "../prng.ts";
 import type { SimNode } from "./node.ts";
 
@@ -14,7 +14,7 @@ export function drawChanges(
 ): readonly Change[] {
   const nonMembers = nodes.filter(({ id }) => members.every((member) => member.id !== id));
   const kind = random.pick(["one", "one", "one", "one", "one", "replace", "leave"]);
-  if (kind === "leave" && members.length > 0) return shuffled(members, random).map(remove);
+  if (kind === "leave" && members.length > 0) return shuffled(random, members).map(remove);
   if (kind === "replace" && nonMembers.length > 0 && members.length > 0) {
     const { id, incarnation } = random.pick(nonMembers);
     const about = String(incarnation);

@@ -1,12 +1,14 @@
+import type { Engine } from "../../src/engine/engine.ts";
 import { keySlot } from "../../src/protocol/key-slot.ts";
 import type { ControlState } from "../../src/shards/control/state.ts";
 import { type Violation, Violations } from "../checkers/checker.ts";
+import { miscountedMemory } from "../checkers/memory/index.ts";
 import { Owners } from "../checkers/shards/owners.ts";
 import { TimeObserver } from "../run/time-observer.ts";
 import type { SimWorld } from "../world/world.ts";
 import type { NodeView } from "./node.ts";
 
-/** The number of entries between two hashes of a node's whole state. */
+/** The number of entries between two hashes of a node's whole state, and two recounts of its memory. */
 const hashEvery = 16;
 
 /** Checks the nodes' state after each event, and at the end of a run. */
@@ -17,6 +19,7 @@ export class ShardObserver<Node extends NodeView = NodeView> {
   readonly #time: TimeObserver;
   readonly #owners = new Owners();
   readonly #states = new Violations("states");
+  readonly #memory = new Violations("memory");
   readonly #keys = new Violations("keys");
   /** For each node, the step count of its process and its applied index when it was last observed. */
   readonly #seen: { steps: number; index: number }[];
@@ -72,10 +75,18 @@ export class ShardObserver<Node extends NodeView = NodeView> {
   }
 
   finish(): readonly Violation[] {
-    return [...this.#owners.finish(), ...this.#time.finish(), ...this.#states.all, ...this.#keys.all];
+    return [
+      ...this.#owners.finish(),
+      ...this.#time.finish(),
+      ...this.#states.all,
+      ...this.#keys.all,
+      ...this.#memory.all,
+    ];
   }
 
   #hash({ id, member, ownership, running }: NodeView): void {
+    for (const text of miscountedMemory(running!.server, member!.deadlines as Engine))
+      this.#memory.add(`On ${id}, ${text}.`);
     const hash = running!.replica.store.stateHash();
     const place = `index ${member!.appliedIndex} of shard ${ownership!.shard} (split ${ownership!.ticket})`;
     const first = this.#hashes.get(place) ?? { hash, id };
