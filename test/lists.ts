@@ -48,6 +48,9 @@ export const slowLists: Readonly<Record<string, readonly string[]>> = {
     "test/raft/storm.",
     "test/replica/",
     "test/transcripts/engine/replay.",
+    // Memory accounting
+    "test/client/drain-allowance.",
+    "test/server/memory-counters.",
     // Earlier releases
     "test/releases/handover/short.",
     "test/releases/runbook/short.",

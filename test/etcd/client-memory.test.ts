@@ -70,6 +70,22 @@ test("open gRPC calls count toward maxmemory-clients, except for the first few",
   equal(stats.evictedClients, 1);
 });
 
+test("the token and the timeout of an open gRPC call count too", async () => {
+  await using front = await Front.start(settings);
+  const { clientMemory } = front.redis.server;
+  const session = http2.connect(`http://127.0.0.1:${front.port}`).on("error", () => {});
+  using _ = { [Symbol.dispose]: () => session.destroy() };
+  const headers = {
+    ":method": "POST",
+    ":path": "/etcdserverpb.KV/Put",
+    token: "t".repeat(100),
+    "grpc-timeout": "99S",
+  };
+  for (let i = 0; i < 5; i++) session.request(headers).on("error", () => {});
+  await until(() => clientMemory.bytes !== 0);
+  equal(clientMemory.bytes, 1_024 + 100 + 3);
+});
+
 test("completed requests no longer count toward maxmemory-clients", async () => {
   await using front = await Front.start(settings);
   await using client = await GrpcClient.connect(front.port);
