@@ -6,6 +6,7 @@ const timeToLive = etcdRequest("LeaseTimeToLiveRequest", { ID: 1n, keys: true })
 
 /** Keys that have expired with their lease or their last field, and are not removed yet. */
 export const expiryScenarios: readonly Scenario[] = [
+  // The two waits end 1 ms before and exactly when the first lease expires.
   scenario(
     "keys of an expired lease",
     10,

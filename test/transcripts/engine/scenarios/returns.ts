@@ -92,6 +92,14 @@ export const returnScenarios: readonly Scenario[] = [
     entry DBSIZE`,
   ),
   scenario(
+    "moves that are undone",
+    10,
+    `entry KVORUM WAIT n1 0 BLMOVE q q LEFT RIGHT 0 ; KVORUM WAIT n1 0 BLMOVE r s RIGHT LEFT 0
+    entry RPUSH q a b c ; RPUSH r a b ; LPUSH s x y
+    entry KVORUM UNBLOCK GONE 1 2
+    alone LRANGE q 0 -1 ; LRANGE r 0 -1 ; LRANGE s 0 -1`,
+  ),
+  scenario(
     "held replies that are undone",
     10,
     `entry KVORUM WAIT n1 0 BLMOVE q r LEFT RIGHT 0 ; KVORUM WAIT n1 0 BLMPOP 0 1 q RIGHT COUNT 3 ; KVORUM WAIT n2 0 BLPOP q 0

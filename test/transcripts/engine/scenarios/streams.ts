@@ -4,6 +4,8 @@ const copy = (from: string, to: string): string =>
   `EVAL 'return redis.call("RESTORE", KEYS[2], 0, redis.call("DUMP", KEYS[1]))' 2 ${from} ${to}`;
 const append = (from: string, to: string): string =>
   `EVAL 'return redis.call("XRESTORE", KEYS[2], redis.call("DUMP", KEYS[1]))' 2 ${from} ${to}`;
+const restore = (key: string): string =>
+  `EVAL 'return redis.call("RESTORE", KEYS[1], 0, redis.call("GET", "payload"))' 1 ${key}`;
 const smallBlocks = "KVORUM SETTINGS ALWAYS 1 stream-node-max-entries 4";
 
 /** Idempotent IDs, and entries that are inserted or deleted inside a stream. */
@@ -41,15 +43,16 @@ export const streamScenarios: readonly Scenario[] = [
     multi XTRIM s MAXLEN 0 ; XADD s IDMP q a * f v ; XLEN s
     multi DEL s ; XADD s IDMP q a * f v`,
   ),
+  // The first two waits end 1 ms before and exactly when the oldest IDs expire.
   scenario(
     "idempotent IDs that expire",
     11,
     `alone XADD s 1 f v ; XCFGSET s IDMP-DURATION 1 ; <<9:XADD s IDMP p i# * f v ; >>XADD s IDMP q old * f v
     multi XADD s IDMP q new * f v
-    wait 990
-    multi XADD s IDMP p i1 * f v ; XINFO STREAM s
+    wait 993
+    multi XADD s IDMP p i1 * f v ; XINFO STREAM s ; EVAL 'redis.call("SET", "payload", redis.call("DUMP", "s"))' 0 ; ${restore("before")}
     wait -2
-    multi XINFO STREAM s ; DUMP s
+    multi XINFO STREAM s ; DUMP s ; ${restore("after")}
     multi XADD s IDMP p i9 * f v
     multi XTRIM s MAXLEN 100 ; XTRIM s MAXLEN 5
     state
