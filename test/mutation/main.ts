@@ -1,5 +1,5 @@
 // Plants random one-line bugs in changed code, and reports which of them the tests catch. See test/README.md.
-import { availableParallelism } from "node:os";
+import { availableParallelism, loadavg } from "node:os";
 import { join } from "node:path";
 import { Command, InvalidArgumentError } from "commander";
 import { TestDurations, type Usage } from "../../scripts/test-durations.ts";
@@ -105,7 +105,7 @@ async function test(jobs: readonly Job[]): Promise<void> {
   const titleOf = ({ file, test }: Failure): string => [file, ...test].join(" › ");
   const counts = { caught: 0, timeout: 0 };
   const search = new Search([...descriptions.keys()], {
-    run: (trial) => runTrial(copy.path, trial, stop.signal),
+    run: (trial) => runTrial(copy.path, { ...trial, timeoutMs: trial.timeoutMs * slowdown() }, stop.signal),
     onCaught(id, failure) {
       const verdict = failure.isTimeout ? "timeout" : "caught";
       counts[verdict]++;
@@ -130,6 +130,11 @@ async function test(jobs: readonly Job[]): Promise<void> {
     `${counts.caught} caught, ${search.survivors.size} survived${isIncomplete ? " so far" : ""}, ` +
       `${counts.timeout} timed out, in ${Math.round(performance.now() / 1_000)} s`,
   );
+}
+
+/** Returns how many times longer a test takes now than on an idle machine. */
+function slowdown(): number {
+  return Math.max(1, loadavg()[0]! / availableParallelism());
 }
 
 function abbreviate(files: readonly string[]): string {

@@ -48,10 +48,13 @@ export class Search {
     for (const test of failure.test.length > 0 ? [failure.test, []] : [[]]) {
       if (suspects.some((id) => !this.survivors.has(id))) return true;
       const trial = { files: [failure.file], test, active: [], timeoutMs };
+      const startMs = performance.now();
       const control = await this.#run(trial);
       if (control.failure === undefined) {
+        // A test that is close to the limit without a mutant must not time out by chance.
+        const patient = { ...trial, timeoutMs: Math.max(timeoutMs, 3 * (performance.now() - startMs)) };
         // Most failures come from the mutant that was executed last.
-        if (await this.#bisect(trial, suspects, 1)) return true;
+        if (await this.#bisect(patient, suspects, 1)) return true;
       } else if (test.length === 0) this.#options.onUnusable(control.failure);
     }
     return false;
