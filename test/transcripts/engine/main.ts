@@ -28,7 +28,8 @@ const scenariosByFile: Readonly<Record<TranscriptFile, readonly Scenario[]>> = {
   ],
   libraries: [...luaScenarios, ...documentScenarios],
   costs: [...workloadScenarios, ...costScenarios],
-  random: [...generatedScenarios, ...blockedScenarios],
+  random: generatedScenarios,
+  blocked: blockedScenarios,
   rules: ruleScenarios,
 };
 

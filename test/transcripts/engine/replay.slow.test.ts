@@ -1,3 +1,3 @@
 import { testReplay } from "./replay.ts";
 
-testReplay(["commands", "libraries", "random"]);
+testReplay(["commands", "libraries", "random", "blocked"]);

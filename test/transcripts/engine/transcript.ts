@@ -6,7 +6,7 @@ export const releasedVersions: readonly number[] = [
   ...new Set(releases.map(({ engineVersion }) => engineVersion)),
 ];
 
-export const transcriptFiles = ["costs", "rules", "commands", "libraries", "random"] as const;
+export const transcriptFiles = ["costs", "rules", "commands", "libraries", "random", "blocked"] as const;
 export type TranscriptFile = (typeof transcriptFiles)[number];
 
 /** The actions of one scenario, with the results that a release gave. */
