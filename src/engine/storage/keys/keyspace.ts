@@ -436,7 +436,12 @@ export class Keyspace {
     const handle = this.store.load(metadata, bytes, keyFrom, keyTo, valueTo);
     this.#link(hash, handle, metadata.deadline);
     if (this.order !== undefined) this.order.enter(hash, handle);
-    if (mayHaveFieldTtls(this.arena, handle)) this.expiring.enter(handle);
+    if (mayHaveFieldTtls(this.arena, handle)) {
+      // The index reads the whole value, which is at most `limits.smallCollectionBytesMax`.
+      for (let from = keyFrom + limits.copyBytesPerStep; from < valueTo; from += limits.copyBytesPerStep)
+        this.store.fill(handle, bytes, keyFrom, from, valueTo);
+      this.expiring.enter(handle);
+    }
     return handle;
   }
 
