@@ -1,5 +1,7 @@
+import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { readProcFile } from "../../scripts/process-tree.ts";
 import { type TestFile, TestProcess } from "../../scripts/test-process.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 
@@ -30,8 +32,7 @@ export interface TrialResult {
 /** Runs tests of the built project in `root` until the first one fails. Rejects if `signal` aborts. */
 export async function runTrial(root: string, trial: Trial, signal: AbortSignal): Promise<TrialResult> {
   signal.throwIfAborted();
-  // A killed test does not remove its temporary files.
-  using folder = new TemporaryFolder();
+  using folder = new TrialFolder();
   const log = join(folder.path, "mutants.log");
   writeFileSync(log, "");
   let failure: Failure | undefined;
@@ -56,6 +57,17 @@ export async function runTrial(root: string, trial: Trial, signal: AbortSignal):
   signal.removeEventListener("abort", abort);
   signal.throwIfAborted();
   return { failure, executed: parseLog(readFileSync(log, "utf8"), files) };
+}
+
+/** The temporary directory of a trial. A killed test neither removes its files nor unmounts its file systems. */
+class TrialFolder extends TemporaryFolder {
+  override [Symbol.dispose](): void {
+    for (const line of readProcFile("self/mounts").split("\n")) {
+      const [, mountPoint] = line.split(" ");
+      if (mountPoint?.startsWith(`${this.path}/`)) execFileSync("umount", ["--lazy", mountPoint]);
+    }
+    super[Symbol.dispose]();
+  }
 }
 
 function watchFile(root: string, file: string, onFailure: (failure: Failure) => void): TestFile {
