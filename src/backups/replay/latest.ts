@@ -1,5 +1,4 @@
 import { basename, dirname } from "node:path";
-import { isMergedAway } from "../../log/check/shard-set.ts";
 import { retainedFolder } from "../../log/retention/retained-files.ts";
 import { parseBackupName } from "../../log/snapshots/backup-name.ts";
 import { type History, isoTime } from "./history.ts";
@@ -15,10 +14,8 @@ export function currentHistories(histories: readonly History[]): History[] {
 
 /** Whether another shard has taken over a shard's slots. Its own history may end before the merge does. */
 export function isMerged(shard: number, states: readonly Replayed[]): boolean {
-  return isMergedAway(
-    shard,
-    states.map(({ meta }) => ({ file: "", meta })),
-  );
+  // The metadata of a state lacks the tombstones once a single shard has all slots again.
+  return states.some(({ engine }) => engine.shard.ownership.merged?.[shard] !== undefined);
 }
 
 /**

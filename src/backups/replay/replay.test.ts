@@ -4,6 +4,7 @@ import { SimDisk } from "../../../sim/disk/disk.ts";
 import { clusterId as clusterBytes, fixedRandom, TestLog } from "../../../test/support/log/harness.ts";
 import { Engine } from "../../engine/engine.ts";
 import { encodeEntry } from "../../engine/executor/batch.ts";
+import type { Ownership } from "../../engine/state/shard/ownership.ts";
 import { engineVersionMax } from "../../engine/version.ts";
 import { type ArchiveHeader, encodeArchive } from "../../log/archive/archive-file.ts";
 import { archiveName } from "../../log/archive/archive-name.ts";
@@ -23,7 +24,6 @@ import { readArchiveHistories } from "./archive-history.ts";
 import { crossShardProblem } from "./cross-shard.ts";
 import { readDirectoryHistory } from "./directory-history.ts";
 import { type History, rangesOf } from "./history.ts";
-import { warnOfEarlyEnds } from "./latest.ts";
 import { replayTo } from "./replay.ts";
 import { type RecoveryPoint, replayCluster } from "./replay-cluster.ts";
 import { revisionFloor } from "./revision-floor.ts";
@@ -62,11 +62,13 @@ async function saveSnapshot(
   entries: Entry[],
   id = clusterId,
   revision?: number,
+  ownership?: Partial<Ownership>,
 ): Promise<void> {
   const engine = new Engine(hashKey);
   engine.raiseVersion(engineVersionMax);
   const applier = new Applier(engine, clock);
   for (const entry of entries) applier.applyEntry(entry);
+  if (ownership !== undefined) engine.shard.update(ownership);
   const { index, term } = entries.at(-1)!;
   const meta = replayedMetaOf(clock, { clusterId: id, hashKey }, engine, { index, term });
   await disk.makeDirectory(directory);
@@ -321,24 +323,33 @@ test("the latest state has the entries of all members, or is refused", async () 
   await assert.rejects(archive.keysAt(latest), /may have later writes/);
 });
 
-test("a shard whose archive ends long before another's gets a warning", async () => {
-  const states = [];
-  for (const seconds of [10, 900, 1000]) {
-    const archive = await Archive.withBackup();
-    archive.add(writes(2, 3), { coveredWallMs: second(seconds) });
-    states.push(...(await replayCluster(await archive.histories(), latest, clock, () => {})));
-  }
-  assert.deepEqual(
-    warnOfEarlyEnds(states).map(({ warnings }) => warnings.length),
-    [1, 0, 0],
-  );
-});
-
 test("the latest state is refused if a shard without a backup has outlived the log of its parent", async () => {
   const archive = await Archive.withBackup();
   archive.add(writes(2, 5));
   archive.add(writes(7, 8), { nodeId: "n1.1", group: 1 });
   await assert.rejects(archive.keysAt(latest), /shard 1 cannot be replayed/);
+});
+
+test("the latest state has each slot once, and omits a shard that was merged after its log has ended", async () => {
+  const archive = await Archive.withBackup();
+  archive.add([], { lastIndex: 1 });
+  const backUp = (at: number, slots: Partial<Ownership>): Promise<void> =>
+    saveSnapshot(archive.disk, "/backups", `${at}.kvorum`, writes(1, at), clusterId, undefined, slots);
+  const progress: number[] = [];
+  const shards = async (): Promise<string> => {
+    const states = await replayCluster(await archive.histories(), latest, clock, (at) => progress.push(at));
+    return states.map(({ history, warnings }) => `${history.shard}${warnings}`).join();
+  };
+  await backUp(2, { last: 8_191, lastTicket: 1 });
+  await assert.rejects(shards(), /for the slots 8192-16383/);
+  await backUp(3, { shard: 1, first: 8_192, ticket: 1, lastTicket: 1 });
+  archive.add([write(4)], { nodeId: "n1.1", group: 1, coveredWallMs: second(900) });
+  progress.length = 0;
+  assert.match(await shards(), /^0its archive ends at .*,1$/);
+  assert.deepEqual(progress, progress.toSorted());
+  assert.ok(progress[0]! <= 0.5 && progress.at(-1)! > 0.5 && progress.at(-1)! <= 1, progress.join());
+  await backUp(5, { merged: { 1: 0 } });
+  assert.equal(await shards(), "0");
 });
 
 test("the new revision exceeds one that a discarded entry has set", async () => {
