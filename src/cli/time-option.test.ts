@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { recoveryPointOf } from "./commands/restore-point.ts";
 import { parseTime } from "./time-option.ts";
 
 const ms = Date.UTC(2030, 0, 2, 3, 4);
@@ -45,4 +46,10 @@ test("ambiguous and impossible times are rejected", () => {
     "",
   ])
     assert.throws(() => parse(text), /--until: expected a time such as/, text);
+});
+
+test("the recovery point of --until is a time, or the end of the log", async () => {
+  assert.deepEqual(await recoveryPointOf({ data: "", until: " Latest " }), { isLatest: true });
+  assert.deepEqual(await recoveryPointOf({ data: "", until: "1577836800" }), { untilMs: Date.UTC(2020, 0) });
+  assert.equal(await recoveryPointOf({ data: "" }), undefined);
 });

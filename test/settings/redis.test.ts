@@ -71,6 +71,7 @@ test("a directive that is not applied is reported, and no message shows a passwo
     ["dir $DIR", "warnings", /does not load dump.rdb, and starts empty; .*kvorum import/],
     ["replicaof a 1", "errors", /^replicaof \(main:1\): .*kvorum import.*replica-of/],
     ["rename-command CONFIG Zq9; rename-command KEYS Zq9", "errors", /main:2.*that of another command/],
+    ['rename-command KEYS "a b"', "errors", /contains whitespace/],
     ["rename-command Zq9 a", "errors", /no such command/],
     ["rename-command KEYS", "errors", /expected a command and its new name/],
     ["cluster-enabled yes", "errors", /list the members with cluster/],

@@ -123,3 +123,10 @@ test("a file in the wrong format is answered with the right one", async () => {
     assert.match((await configure({ files: { main } })).errors, error);
   assert.deepEqual((await configure({ files: { main: "id : a" } })).changed, { id: "a" });
 });
+
+test("engine-version-max is 0, or a version that can be held", async () => {
+  const errorsOf = async (version: number) =>
+    (await configure({ flags: { "engine-version-max": version } })).errors;
+  for (const version of [0, 10, 99]) assert.equal(await errorsOf(version), "");
+  for (const version of [1, 9]) assert.match(await errorsOf(version), /0, or an engine version from 10 on/);
+});

@@ -19,3 +19,14 @@ test("every suggested command has an option for the password, if the cluster has
     );
   }
 });
+
+test("the banner lists the other ports, and links to the first dashboard", () => {
+  const client = { host: "127.0.0.1", port: 7000 };
+  const servicesOf = (...flags: string[]): string => {
+    const ports = ["--listen", ...flags].map((flag, i) => ({ ...client, flag, port: 7000 + i }));
+    const info = { nodes: [{ id: "n1", client, data: "", pid: 7 }], ports } as unknown as ClusterBannerInfo;
+    return /acknowledged.(.*)\n\nTry/s.exec(clusterBanner(info, pc.createColors(false)))![1]!;
+  };
+  assert.equal(servicesOf(), "");
+  assert.match(servicesOf("--http-listen", "--http-listen"), /7001 to 7002.\nDashboard: http:\S+:7001$/);
+});

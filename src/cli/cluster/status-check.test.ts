@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { refusalAlarm } from "../../base/health.ts";
 import type { ClusterStatus } from "../../remote/cluster-status.ts";
 import { checkFailures } from "./status-check.ts";
 
@@ -25,7 +26,7 @@ test("a member fails the check until it has caught up", () => {
 
 test("a member may be stopped if no other is restarting, and writes would continue", () => {
   const alarm = (summary: string) => ({ alarms: [{ severity: "critical", summary }] });
-  const [restarting, gone] = [5_000, 60_000].map((heardMs) => ({ report: undefined, heardMs }));
+  const [restarting, gone] = [29_999, 30_000].map((heardMs) => ({ report: undefined, heardMs }));
   const failed = { ...alarm("commands are refused"), report: { state: "MISCONF" } };
   for (const [voters, third, expected] of [
     [3, alarm("memory is full"), ""],
@@ -36,6 +37,9 @@ test("a member may be stopped if no other is restarting, and writes would contin
     [5, gone, ""],
     [5, failed, ""],
     [5, restarting, "n3 does not answer"],
+    [5, { report: undefined }, "The state of n3 is unknown"],
+    [5, { heardMs: 60_000 }, "n3 does not answer"],
+    [5, { report: { state: "ok", notReady: "replaying" } }, "n3 is not ready: replaying"],
     [3, { ...gone, kind: "learner" }, ""],
     [3, { ...restarting, kind: "learner" }, "n3 does not answer"],
   ] as const) {
@@ -43,6 +47,24 @@ test("a member may be stopped if no other is restarting, and writes would contin
     assert.equal(checkFailures(cluster, undefined, "availability").join(), expected, JSON.stringify(third));
     assert.equal(checkFailures(cluster, undefined, "all").length, 1);
   }
+});
+
+test("a stop needs a leader and a spare voter, or all voters if the cluster has no spare one", () => {
+  const failures = (cluster: ClusterStatus, changes: Partial<ClusterStatus> = {}): string =>
+    checkFailures({ ...cluster, ...changes }, undefined, "availability").join();
+  const gone = { report: undefined, heardMs: 60_000 };
+  for (const voters of [1, 2, 3])
+    assert.equal(failures(clusterWith({}, voters), { writeQuorum: voters }), "");
+  assert.equal(failures(clusterWith({}), { writeQuorum: 4 }), "Writes are refused");
+  assert.equal(failures(clusterWith(gone, 5), { writeQuorum: 4 }), "n3 does not answer");
+  assert.equal(failures(clusterWith({}), { leader: "" }), "There is no leader");
+  const stalled = clusterWith({ report: { state: "ok", disk: "stalled" } });
+  assert.equal(failures(stalled), "only 2 of 3 voters are available");
+  const [full, loading] = [clusterWith(gone), clusterWith({}, 1)];
+  Object.assign(full.members[0]!, { alarms: [refusalAlarm("OOM")] });
+  Object.assign(loading.members[0]!, { alarms: [refusalAlarm("LOADING")] });
+  assert.equal(failures(full), "n3 does not answer");
+  assert.notEqual(failures(loading), "");
 });
 
 test("every shard is checked", () => {

@@ -1,10 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import colors from "picocolors";
-import { refusalAlarm } from "../../base/health.ts";
+import { refusalAlarm, summaries } from "../../base/health.ts";
 import type { ClusterStatus, MemberStatus, NodeReport } from "../../remote/cluster-status.ts";
+import { lagText } from "./lag-text.ts";
 import { shardsText } from "./shard-status.ts";
-import { statusText, toleranceLine } from "./status-text.ts";
+import { statusText, tableText, toleranceLine } from "./status-text.ts";
 
 const plain = colors.createColors(false);
 const report: NodeReport = {
@@ -90,7 +91,12 @@ test("the status says how many members may fail", () => {
     [clusterOf(2, full, full, full), "1 member may fail: 3 of 3 voters are available"],
     [clusterOf(2, up, up, { report, lag: { entries: 9, bytes: 9, ms: 9_000 } }), "No more members may fail"],
     [clusterOf(2, up, up, {}), "No more members may fail: 2 of 3 voters are known to be healthy"],
-    [clusterOf(2, up, down, down), "Too few members are available: 1 of 3"],
+    [clusterOf(2, up, down, down), "Too few members are available: 1 of 3 voters is healthy"],
+    [clusterOf(2, up, {}, {}), "No more members may fail: 1 of 3 voters is known to be healthy"],
+    [clusterOf(2, up, up, full), "1 member may fail: 3 of 3 voters are available"],
+    [clusterOf(2, up, up, { ...full, ...down }), "No more members may fail: 2 of 3 voters are healthy"],
+    [clusterOf(2, up, up, { ...full, ...failing }), "No more members may fail: 2 of 3 voters are healthy"],
+    [clusterOf(1, up, { ...full, kind: "learner" }), "No voter may fail: 1 of 1 voter is healthy"],
     [clusterOf(2, up, up, up, { ...down, kind: "learner" }), "1 voter may fail: 3 of 3"],
   ] as const)
     assert.equal(toleranceLine(cluster).slice(0, start.length), start);
@@ -110,7 +116,8 @@ test("a member that is loading is not reported as down", () => {
   const text = statusText(clusterOf(2, up, up, loading), plain);
   assert.match(text, /No more members may fail.*\nWARNING n3: loading data/);
   assert.doesNotMatch(text, /does not answer/);
-  assert.doesNotMatch(statusText({ ...clusterOf(1, loading), leader: "" }, plain), /no leader/i);
+  const alone = statusText({ ...clusterOf(1, loading), leader: "" }, plain);
+  assert.match(alone, /\n\nOther members are not known until this one has loaded its data.\nWARNING n1/);
 });
 
 test("shards that tolerate fewer failures are named", () => {
@@ -124,4 +131,42 @@ test("shards that tolerate fewer failures are named", () => {
     shardsText([...shards, { shard: 3, first: 3, last: 3, problem: "no answer" }], [], plain),
     /\nShards 0, 2 \(each\): 1 member may fail: .*\nShard 1: no more members may fail: .*\nShard 3: no member is reachable/,
   );
+});
+
+test("a leader is named unless it is known to be down", () => {
+  for (const first of [up, {}])
+    assert.match(statusText(clusterOf(2, first, up, down), plain), /\nn1 is the leader/);
+  assert.match(render("", {}), /\nNo leader is known/);
+});
+
+test("a row shows the state of the disk, and why the member does not serve", () => {
+  const alarms = (...names: string[]) => names.map((summary) => ({ ...refusalAlarm("ERR"), summary }));
+  const { members } = clusterOf(
+    1,
+    { report, alarms: alarms("other") },
+    { report: { ...report, notReady: "replaying" }, alarms: alarms("other", summaries.slowDisk) },
+    { report, alarms: alarms(summaries.lowSpace) },
+    { report: { ...report, disk: "ENOSPC", state: "MISCONF" }, alarms: alarms(summaries.lowSpace) },
+  );
+  const cells = members.map((member) =>
+    tableText(clusterOf(1, member), plain).replace(/.* B +| {2,}/gs, "|"),
+  );
+  assert.deepEqual(cells, [
+    "|ok|1.0.0",
+    "|slow|1.0.0|not ready: replaying",
+    "|low|1.0.0",
+    "|ENOSPC|1.0.0|MISCONF",
+  ]);
+});
+
+test("a lag is shown in the largest units that fit", () => {
+  for (const [entries, bytes, ms, expected] of [
+    [0, 9, 9, "0"],
+    [1, 1_023, 9_999, "1 entry, 1023 B, 9999 ms"],
+    [2, 1_024, 10_000, "2 entries, 1.0 KiB, 10 s"],
+    [2, 2 ** 20 - 1_024, 10_499, "2 entries, 1023.0 KiB, 10 s"],
+    [2, 1.5 * 2 ** 20, 9_999_500, "2 entries, 1.5 MiB, 10000 s"],
+    [2, 2 ** 50, 0, "2 entries, 1024.0 TiB, 0 ms"],
+  ] as const)
+    assert.equal(lagText({ entries, bytes, ms }), expected);
 });

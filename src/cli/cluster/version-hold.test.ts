@@ -36,3 +36,9 @@ test("a hold below the version of the data says which release it still allows", 
     /11 cannot be undone.* readable by the release of version 11.\nTo end the hold/,
   );
 });
+
+test("the lowest hold and the highest version of the data count", () => {
+  const { notes: _, ...fields } = versionHoldOf([shard({ engineVersion: 9, engineVersionMax: 11 }, held)])!;
+  assert.deepEqual(fields, { ...held, members: ["n1", "n2"], canRollBack: true });
+  assert.equal(versionHoldOf([shard({ engineVersionMax: 10 })])!.engineVersion, 0);
+});

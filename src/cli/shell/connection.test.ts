@@ -9,8 +9,6 @@ import { ReplyError } from "../../protocol/reply.ts";
 import type { Target } from "../../remote/target.ts";
 import { ShellConnection } from "./connection.ts";
 
-/** A connection to a server that never answers HANG. */
-
 const nothing: Promise<MockReply> = new Promise(() => {});
 const words = (text: string): Buffer[] => text.split(" ").map((word) => Buffer.from(word));
 
@@ -133,7 +131,7 @@ test("a WATCH that gets MOVED aborts the next transaction, unless it is repeated
   const connection = new ShellConnection(targetOf(server), { notice: () => {} });
   t.after(() => connection.close());
   for (const command of ["WATCH n", "MULTI"]) await connection.run(words(command));
-  assert.equal(((await connection.run(words("EXEC"))) as ReplyError).code, "EXECABORT");
+  assert.match(((await connection.run(words("EXEC"))) as ReplyError).message, /^EXECABORT .* has failed/);
   for (const command of ["WATCH n", "WATCH n", "MULTI"]) await connection.run(words(command));
   assert.equal(await connection.run(words("EXEC")), "OK");
 });
@@ -150,6 +148,51 @@ test("a WATCH that is interrupted aborts the next transaction", async () => {
   await connection.run(words("MULTI"));
   const reply = await connection.run(words("EXEC"));
   await connection.close();
-  assert.equal((reply as ReplyError).code, "EXECABORT");
+  assert.match((reply as ReplyError).message, /^EXECABORT .* WATCH was lost with the connection/);
   assert.ok(!server.commands.some(([name]) => name === "EXEC"));
+});
+
+test("after a lost connection, only a read outside a transaction is repeated", async () => {
+  for (const [before, command, outcome, sent, notices] of [
+    ["PING", "GET lost", "OK", 2, /^connected to \S+ again$/],
+    ["PING", "INCR lost", "CLOSED", 1, /^$/],
+    ["PING", "WATCH lost", "CLOSED", 1, /^WATCH is lost[^;]*$/],
+    ["WATCH n", "GET lost", "OK", 2, /^WATCH is lost[^;]*;connected[^;]*$/],
+    ["WATCH n; MULTI", "GET lost", "CLOSED", 1, /^the transaction is lost[^;]*$/],
+    ["MULTI", "WATCH lost", "CLOSED", 1, /^the transaction is lost[^;]*$/],
+  ] as const) {
+    let count = 0;
+    await using server = await BadServer.start(([name, key], socket) =>
+      key === "lost" && count++ === 0 ? void socket.destroy() : name === "HELLO" ? undefined : "+OK",
+    );
+    const seen: string[] = [];
+    const connection = new ShellConnection(targetOf(server), { notice: (text) => void seen.push(text) });
+    await connection.connect();
+    for (const each of before.split("; ")) await connection.run(words(each));
+    const result = await connection.run(words(command)).catch(({ code }) => code);
+    await connection.close();
+    assert.deepEqual([result, count], [outcome, sent], `${before}; ${command}`);
+    assert.match(seen.join(";"), notices);
+  }
+});
+
+test("a redirect to another shard is followed, except in a transaction and after WATCH", async () => {
+  await using owner = await BadServer.start(([name]) => (name === "GET" ? "+OK" : new Map()));
+  await using other = await BadServer.start(([name]) => {
+    if (name === "GET") return `-MOVED 1 ${owner.address}`;
+    return name === "HELLO" || name === "KVORUM" ? new Map([["shards", "[]"]]) : "+OK";
+  });
+  for (const [before, isFollowed] of [
+    ["PING", true],
+    ["MULTI", false],
+    ["WATCH n", false],
+    ["WATCH n; UNWATCH", true],
+    ["WATCH n; MULTI; EXEC", true],
+  ] as const) {
+    const connection = new ShellConnection(targetOf(other), { notice: () => {} });
+    for (const command of before.split("; ")) await connection.run(words(command));
+    const reply = await connection.run(words("GET n"));
+    await connection.close();
+    assert.equal(reply === "OK", isFollowed, before);
+  }
 });
