@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { fc } from "../../test/support/fast-check.ts";
 import { lowerLimits } from "../../test/support/with-limits.ts";
 import { limits } from "../base/limits.ts";
+import { renamedBytesMax } from "./commands/renames.ts";
 import { BROKEN, COMMAND, PARTIAL, RequestDecoder, TOO_LARGE } from "./request-decoder.ts";
 
 function encode(command: readonly Buffer[]): Buffer {
@@ -157,6 +158,30 @@ test("a command with too many arguments is skipped as a whole", () => {
   const [refusal, next] = decode(cut(bytes, [10, 100_000, 200_000]));
   assert.match(String(refusal), /^TOO_LARGE command exceeds the limit of 65536 arguments/);
   assert.deepEqual(next, ["PING"]);
+});
+
+test("the name of a skipped command is reported, unless it is too long to be one", () => {
+  using _limits = lowerLimits({ argumentsMax: 2, valueBytesMax: 2_000, commandBytesMax: 3_000 });
+  const [longest, tooLong] = [renamedBytesMax, renamedBytesMax + 1].map((length) => "n".repeat(length)) as [
+    string,
+    string,
+  ];
+  const decoder = new RequestDecoder();
+  for (const [words, name, limit] of [
+    [["GET", "a", "b"], "GET", "2 arguments: it has 3"],
+    [[longest, "a", "b"], longest, "2 arguments: it has 3"],
+    [[tooLong, "a", "b"], "", "2 arguments: it has 3"],
+    [["GET", "x".repeat(2_001)], "GET", "2000 bytes: it has 2001"],
+    [["x".repeat(2_001), "a"], "", "2000 bytes: it has 2001"],
+    [[tooLong, "x".repeat(2_000)], "", "3000 bytes"],
+  ] as const) {
+    const bytes = encode(words.map((word) => Buffer.from(word)));
+    assert.equal(decoder.next(bytes, 0, bytes.length), TOO_LARGE);
+    assert.deepEqual(
+      [decoder.skippedName, decoder.error.split("limit of ")[1], decoder.position],
+      [name, limit, bytes.length],
+    );
+  }
 });
 
 test("a command with many arguments within the limits is accepted", () => {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { viewOf } from "../words.ts";
-import { xxh3 } from "./xxh3.ts";
+import { xxh3, xxh3InParts } from "./xxh3.ts";
 
 /** The replies of Redis 8.8 to DIGEST, by the length of the value. Each method of XXH3 has its first and last. */
 const digests: Readonly<Record<number, string>> = {
@@ -34,4 +34,15 @@ test("xxh3 equals the DIGEST of Redis", () => {
       digest,
       length,
     );
+});
+
+test("an input that is read in parts of 32 KiB has the same hash", () => {
+  const bytes = Buffer.alloc(70_000, "The period of this text is 37 bytes. ");
+  for (const length of [241, 32_767, 32_768, 32_769, 32_832, 65_536, 70_000]) {
+    const read = (from: number, to: number): Buffer => {
+      assert.ok(from <= to && to <= Math.min(length, from + 32_768));
+      return bytes.subarray(from, to);
+    };
+    assert.equal(xxh3InParts(length, read), xxh3(viewOf(bytes), 0, length), `${length}`);
+  }
 });

@@ -15,3 +15,7 @@ test("an auxiliary key begins with its key and has the same slot", () => {
     assert.deepEqual(Buffer.from(sibling).subarray(0, key.length), Buffer.from(key));
   }
 });
+
+test("a key with stray braces gets the lowest number that has its slot, so that all releases find the same key", () => {
+  assert.equal(siblingKey("a}", "{dead}%"), "a}:%7Bdead%7D%25:4368");
+});

@@ -4,7 +4,7 @@ import { EngineClient } from "../../../test/support/engine/harness.ts";
 import { chunksOf, loadedCopy } from "../../../test/support/engine/snapshot-chunks.ts";
 import { Engine } from "../engine.ts";
 import { introducedIn } from "../version.ts";
-import { accessKind } from "./access-chunk.ts";
+import { accessChunks, accessKind } from "./access-chunk.ts";
 import { countChunk, loadChunk } from "./chunk.ts";
 import { SnapshotImage } from "./image.ts";
 
@@ -73,4 +73,29 @@ test("damaged statistics are rejected", () => {
     assert.throws(() => countChunk(damaged, 1, { keys: [], sessions: 0 }), /damaged access statistics/);
   for (const damaged of [filled(1, 2), filled(11, 15)])
     assert.throws(() => loadChunk(engine, damaged), /access statistics/);
+});
+
+test("a chunk has up to 4,096 keys, and none follows a change of the policy", () => {
+  const { engine } = cacheWith("allkeys-lru", 4_200);
+  const chunks = (): Generator<readonly Buffer[]> => accessChunks(engine.accesses, engine.keyspaces);
+  assert.deepEqual(
+    [...chunks()].map(([chunk]) => `${chunk![1]}: ${(chunk!.length - 11) / 8}`),
+    ["0: 4096", "0: 104", "3: 4096", "3: 105"],
+  );
+  const interrupted = chunks();
+  interrupted.next();
+  engine.eviction.setPolicy("allkeys-lfu");
+  assert.deepEqual([...interrupted], []);
+  engine.eviction.setPolicy("noeviction");
+  assert.deepEqual([...chunks()], []);
+  engine.accesses.begin("lru", Number.NEGATIVE_INFINITY);
+  assert.deepEqual([...chunks()], []);
+});
+
+test("a background image has no statistics, since they differ between members", () => {
+  const { engine } = cacheWith("allkeys-lru");
+  assert.equal(
+    loadedCopy(engine, new SnapshotImage(engine, { isBackground: true })).accesses.kind,
+    undefined,
+  );
 });

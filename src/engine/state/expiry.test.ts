@@ -49,6 +49,14 @@ test("DEBUG DIGEST omits a database in which everything has expired", () => {
   const client = withBacklog();
   client.run("DEL", "other");
   assert.match(datasetDigest(client.engine), /^0+$/);
+  client.run("MSET", "a", 1, "b", 2);
+  client.db = 3;
+  client.run("SET", "a", 1);
+  assert.equal(
+    datasetDigest(client.engine),
+    "a4837cf11149553f2c3bdd3e6ec1feb0f4bba7b7",
+    "the digest of Redis",
+  );
 });
 
 test("a write reports the expiry of the key that it replaces", () => {

@@ -202,6 +202,31 @@ test("only the changed parts of a large collection are sent again", () => {
   assert.equal(String(pair.target.reply("LINDEX", "a", 19_999)), "element 0");
 });
 
+test("a merged key keeps its idle time or its frequency, if both shards track the same", () => {
+  const [idle, frequency] = [["allkeys-lru", "IDLETIME"] as const, ["allkeys-lfu", "FREQ"] as const];
+  for (const [[from], [to, query], expected] of [
+    [idle, idle, "20 70000 0"],
+    [frequency, frequency, "200 7 0"],
+    [idle, frequency, "5 5 5"],
+    [frequency, idle, "0 0 0"],
+    [["noeviction"], idle, "0 0 0"],
+  ] as const) {
+    const pair = new Pair(3_600_000);
+    const { source, target } = pair;
+    source.engine.eviction.setPolicy(from);
+    target.engine.eviction.setPolicy(to);
+    source.run("SET", "{a}small", "v");
+    source.run("RPUSH", "{a}large", "v".repeat(20_000));
+    const [option, values] = from === frequency[0] ? ["FREQ", [200, 7, 0]] : ["IDLETIME", [20, 70_000, 0]];
+    const keys = ["{a}small", "{a}large", "{a}new"];
+    const dumps = keys.map((_, i) => source.reply("DUMP", keys[i % 2]!) as Buffer);
+    for (const [i, key] of keys.entries())
+      source.run("RESTORE", key, 0, dumps[i]!, "REPLACE", option, values[i]!);
+    pair.merge();
+    assert.equal(keys.map((key) => target.run("OBJECT", query, key)).join(" "), expected, `${from} to ${to}`);
+  }
+});
+
 test("the keys of each part are spread over the target's index, where they would otherwise collide", () => {
   const pair = new Pair();
   pair.source.run("MSET", ...Array.from({ length: 10_000 }, (_, i) => [`{a}${i}`, i]).flat());

@@ -111,3 +111,14 @@ test("earlier engine versions reject the option, and RESTORE drops the IDs", () 
   assert.match(old.run("RESTORE", "s", 0, current.reply("DUMP", "s") as Buffer), /OK/);
   assert.equal(infoOf(old), "");
 });
+
+test("an expired ID that is used again before its removal is replaced", () => {
+  const client = newestClient();
+  for (let iid = 0; iid < 10; iid++) add(client, "p", `${iid}`);
+  client.now += 60_000;
+  add(client, "q", "1");
+  client.now += 60_000;
+  const id = add(client, "p", "9");
+  for (let i = 0; i < 3; i++) client.run("XADD", "s", "*", "f", "v");
+  assert.equal(add(client, "p", "9"), id);
+});

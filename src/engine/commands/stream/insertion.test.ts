@@ -50,3 +50,39 @@ test("only the groups that have not passed its ID receive an inserted entry", ()
   ] as const)
     assert.match(client.run("XINSERT", ...words.split(" ")), error);
 });
+
+test("an inserted entry counts as added only if it replaces no deleted one, and makes the lag behind it unknown", () => {
+  const client = newestClient();
+  const info = (): string =>
+    ["STREAM", "GROUPS"]
+      .flatMap((what) => [
+        ...client
+          .run("XINFO", what, "s")
+          .matchAll(/"(?:max-deleted-entry-id|entries-added|lag)", "?([\w-]+)/g),
+      ])
+      .map(([, value]) => value)
+      .join(" ");
+  for (const id of [1, 3, 5, 7]) client.run("XADD", "s", id, "f", "v");
+  client.run("XGROUP", "CREATE", "s", "g", 1, "ENTRIESREAD", 1);
+  client.run("XDEL", "s", 5);
+  for (const [id, expected] of [
+    [5, "5-0 4 nil"],
+    [2, "5-0 5 nil"],
+    [6, "6-0 6 nil"],
+  ] as const) {
+    client.run("XINSERT", "s", id, "f", "v");
+    assert.equal(info(), expected);
+  }
+});
+
+test("the neighbors of an inserted entry keep their fields, also if those begin with the same names", () => {
+  const client = newestClient();
+  const entries = ["a,1,b,2", "a,3", "a,4,b,5", "a,6,c,7", "x,y", "a,8", "a,9,b,0"];
+  for (const [i, texts] of entries.entries())
+    if (i !== 4) client.run("XADD", "s", i + 1, ...texts.split(","));
+  client.run("XINSERT", "s", 5, "x", "y");
+  assert.equal(
+    String(client.reply("XRANGE", "s", "-", "+")),
+    entries.map((texts, i) => `${i + 1}-0,${texts}`).join(),
+  );
+});

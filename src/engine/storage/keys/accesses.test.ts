@@ -133,3 +133,26 @@ test("LFU counters do not decay in a pause, which counts once if an access ends 
   accesses.resumeDecay(restartMs + 1);
   assert.equal(accesses.frequency(keys, 1, restartMs + 180_001), 17);
 });
+
+test("a pause affects only LFU counters, and only the time up to the next access or the next policy", () => {
+  const minuteMs = 60_000;
+  const coldnessAfter = (kind: "lru" | "lfu", action: (accesses: Accesses) => void): number => {
+    const [accesses, keys] = [new Accesses(), someKeys()];
+    accesses.begin(kind, startMs);
+    accesses.brought(keys, 1, 0, 20, startMs);
+    action(accesses);
+    accesses.resumeDecay(startMs + 4 * minuteMs);
+    return accesses.coldness(keys, 1, startMs + 10 * minuteMs);
+  };
+  const pause = (accesses: Accesses): void => accesses.pauseDecay(startMs + minuteMs);
+  assert.equal(coldnessAfter("lru", pause), (10 * minuteMs) / 16);
+  for (const [frequency, action] of [
+    [13, pause],
+    [10, (accesses) => accesses.pauseDecay(Number.NEGATIVE_INFINITY)],
+    [13, (accesses) => [pause(accesses), accesses.resumeDecay(startMs + minuteMs)]],
+    [13, (accesses) => [pause(accesses), accesses.resumeDecay(startMs)]],
+    [11, (accesses) => [pause(accesses), accesses.resumeDecay(startMs + 2 * minuteMs)]],
+    [10, (accesses) => [pause(accesses), accesses.begin("lfu", startMs)]],
+  ] satisfies [number, (accesses: Accesses) => unknown][])
+    assert.equal(255 - coldnessAfter("lfu", action), frequency, String(action));
+});

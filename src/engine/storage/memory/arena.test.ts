@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { addPages, newArena } from "../../../../test/support/engine/sparse-arena.ts";
 import { fc } from "../../../../test/support/fast-check.ts";
 import { Arena } from "./arena.ts";
 import { PagePool, pageBytes } from "./pages.ts";
@@ -87,4 +88,84 @@ test("freeing a slot twice is a bug that stops the process", () => {
   const handle = arena.allocate(slabBytesMax + 1);
   arena.free(handle);
   assert.throws(() => arena.free(handle), /freed once/);
+});
+
+/** A page has 64 slots of this size. */
+const slot = 16_384;
+
+function drainingPages(arena: Arena): number[] {
+  return arena.bytes.map((_, number) => number).filter((number) => arena.isDraining(number << 17));
+}
+
+test("a page is emptied if it is sparse and frees over 16 KiB; the page that is filled next must be sparser", () => {
+  for (const [live, fraction, expected] of [
+    [[48, 47, 1, 44], 0.75, [2, 3]],
+    [[64, 43], 0.75, [2]],
+    [[63, 62, 64, 58], 1, [2]],
+  ] as const) {
+    const arena = newArena();
+    addPages(arena, slot, live);
+    const unused = arena.allocate(8);
+    arena.allocate(slabBytesMax + 1);
+    arena.free(unused);
+    const found = [0, 1, 2, 3, 4, 5, 6, 7].filter((number) => arena.drainIfSparse(number, fraction));
+    assert.deepEqual([found, drainingPages(arena)], [expected, expected]);
+  }
+});
+
+test("a page takes no records while it is being emptied, and all its free slots are used after it is reopened", () => {
+  const arena = newArena();
+  const [first, , third] = addPages(arena, slot, [2, 1, 1, 60]);
+  const allocate = (count: number): number[] => [
+    ...new Set(Array.from({ length: count }, () => arena.allocate(slot) >>> 17)),
+  ];
+  for (const number of [1, 2, 3]) assert.ok(arena.drainIfSparse(number, 0.75));
+  for (const handle of [first![0]!, third![0]!]) arena.free(handle);
+  assert.deepEqual(drainingPages(arena), [1, 2]);
+  assert.deepEqual(allocate(4), [4]);
+  assert.ok(!arena.hasFreeSlot(slot));
+  arena.reopen(2);
+  arena.reopenAll();
+  assert.deepEqual(drainingPages(arena), []);
+  assert.deepEqual(allocate(2 * 63), [1, 2]);
+  assert.ok(!arena.hasFreeSlot(slot));
+});
+
+test("the sparsest pages are emptied whose records fit into the other pages, or into the allowed new memory", () => {
+  for (const [live, newSlots, expected] of [
+    [[40, 8, 16], 0, [2, 3]],
+    [[41, 8, 16], 0, [2]],
+    [[41, 8, 16], 1, [2, 3]],
+    [[16, 16], 0, [1]],
+    [[16, 48], 64, [1]],
+    [[48, 48, 48, 48], 64, []],
+    [[47, 49, 48, 48], 0, [1]],
+    [[44], 64, []],
+    [[43], 43, [1]],
+    [[43], 42, []],
+  ] as const) {
+    const arena = newArena();
+    addPages(arena, slot, live);
+    assert.equal(arena.drainSparsest(0.75, newSlots * slot), expected.length > 0);
+    assert.deepEqual(drainingPages(arena), expected, `${live} with ${newSlots}`);
+    const open = live.filter((_, i) => !arena.isDraining((i + 1) << 17));
+    let freeSlots = 0;
+    for (; arena.hasFreeSlot(slot); freeSlots++) arena.allocate(slot);
+    assert.equal(freeSlots, 64 * open.length - open.reduce((sum: number, count) => sum + count, 0));
+  }
+});
+
+test("all size classes share the new memory for emptying pages", () => {
+  for (const [newSlots, expected] of [
+    [29, [1, 2]],
+    [30, [1, 2, 3]],
+  ] as const) {
+    const arena = newArena();
+    // Each page holds 160 KiB.
+    addPages(arena, slot / 2, [20]);
+    addPages(arena, slot, [10]);
+    addPages(arena, slot * 2, [5]);
+    arena.drainSparsest(0.75, newSlots * slot);
+    assert.deepEqual(drainingPages(arena), expected);
+  }
 });
