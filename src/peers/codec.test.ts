@@ -120,6 +120,25 @@ test("payloads are not copied when sent", () => {
   assert.equal(parts.length, 2);
 });
 
+test("a small frame is one buffer, however many payloads it has", () => {
+  const entries = ["first", "second"].map(
+    (text, i) => ({ index: 1 + i, term: 1, kind: 1, payload: Buffer.from(text) }) as const,
+  );
+  const append = {
+    type: "appendEntries",
+    ...ends,
+    term: 1,
+    previous: { term: 0, index: 0 },
+    commitIndex: 0,
+    entries,
+  } as const;
+  const parts = encodeFrame({ type: "consensus", ...ends, timeMs: 1, wallMs: 1, message: append });
+  assert.deepEqual(
+    parts.map((part) => part.subarray(-11).toString()),
+    ["firstsecond"],
+  );
+});
+
 test("a heartbeat is small", () => {
   const heartbeat = {
     type: "heartbeat",

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { show } from "../../test/support/engine/harness.ts";
 import { Engine } from "../engine/engine.ts";
 import { systemClock } from "../platform/clock.ts";
 import { commandOf } from "../protocol/commands/table.ts";
@@ -19,4 +20,18 @@ test("no trial run starts between a long write and its first slice", async () =>
   } finally {
     await replica.close();
   }
+});
+
+test("engine-version-max refuses the writes of later engine versions, and nothing else", async (t) => {
+  const replica = new MemoryReplica(new Engine([1, 2]), systemClock, 1);
+  t.after(() => replica.close());
+  assert.equal(replica.store.version, 1);
+  assert.match(
+    show(await call(replica, ["HSET", "h", "f", "v"])),
+    /'hset' needs a newer release .* on this node/,
+  );
+  assert.equal(await call(replica, ["HLEN", "h"]), 0);
+  assert.equal(await call(replica, ["INCR", "n"]), 1);
+  assert.equal(replica.obstacleTo({ since: 1, what: "this" }), undefined);
+  assert.match(replica.obstacleTo({ since: 2, what: "this" })!, /engine-version-max/);
 });

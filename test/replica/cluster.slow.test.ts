@@ -4,6 +4,7 @@ import { Prng } from "../../sim/prng.ts";
 import type { KvorumError } from "../../src/base/errors.ts";
 import { limits } from "../../src/base/limits.ts";
 import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
+import { sleep } from "../../src/platform/clock.ts";
 import type { Member } from "../../src/replica/member.ts";
 import { ClusterRun, patientRaft } from "../support/replica/cluster-run.ts";
 import { repeatWhile, retryOn, until } from "../support/until.ts";
@@ -312,3 +313,21 @@ async function promoted(member: Member, id: string): Promise<void> {
     }
   });
 }
+
+test("a partial snapshot is deleted after twice the time for which its sender waits", async () => {
+  using _limits = lowerLimits({ snapshotSilenceMsMax: 1_000 });
+  await using cluster = new ClusterRun(["n1", "n2", "n3"]);
+  cluster.clusterOptions = { snapshotPieceBytes: 1_000 };
+  for (const id of ["n1", "n2", "n3"]) await cluster.startNode(id);
+  const { late } = await cluster.leaveBehind();
+  const hasFile = (): boolean =>
+    [...cluster.disks.get(late)!.snapshotFiles().keys()].some((path) => path.includes("received"));
+  let pieces = 0;
+  cluster.loses = ({ type }) => type === "snapshotPiece" && pieces++ > 0;
+  await cluster.startNode(late);
+  await until(() => pieces > 0);
+  await sleep(cluster.time, 1_800);
+  assert.equal(hasFile(), true);
+  await sleep(cluster.time, 500);
+  assert.equal(hasFile(), false);
+});

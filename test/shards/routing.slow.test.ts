@@ -9,6 +9,8 @@ import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { call } from "../../src/replica/caller.ts";
 import { noLeader } from "../../src/replica/errors.ts";
 import { ShardLane } from "../../src/shards/routing/lane.ts";
+import { ShardLink } from "../../src/shards/routing/link.ts";
+import { unwatchRequest } from "../../src/shards/routing/link-protocol.ts";
 import { errorReply } from "../../src/shards/routing/reply-frames.ts";
 import type { RawClient } from "../support/server/raw-client.ts";
 import { keysInSlots, ShardedCluster } from "../support/shards.ts";
@@ -284,6 +286,57 @@ test("EXEC fails after the link that watched a missing key was lost, even if WAT
   const attempt = [`WATCH ${b}`, "MULTI", `INCR ${b}`, "EXEC"];
   assert.equal((await run(client, ...attempt)).at(-1), null);
   assert.deepEqual((await run(client, ...attempt)).at(-1), [1]);
+});
+
+test("LINK UNWATCH is sent once, and only after a missing key was watched", async (t) => {
+  using client = await cluster.client("n1");
+  await run(client, `SET ${b} 1`);
+  const { mock } = t.mock.method(ShardLink.prototype, "send");
+  for (const [key, count] of [
+    [b, 0],
+    [b2, 1],
+    [b, 1],
+  ]) {
+    for (const line of [`WATCH ${key}`, "UNWATCH", `GET ${b}`]) await run(client, line);
+    assert.equal(mock.calls.filter((one) => one.arguments[0] === unwatchRequest).length, count);
+  }
+});
+
+test("a forwarded transaction answers its local commands, and publishes in order with scripts", async () => {
+  using client = await cluster.client("n1");
+  using subscriber = await cluster.client("n1.2");
+  await subscriber.call("SUBSCRIBE", "news");
+  await until(async () => (await ask("n1", "PUBSUB NUMSUB news")) === "news,1");
+  const script = (key: string, text: number): string => `EVAL redis.call('publish','news',${text}) 1 ${key}`;
+  const transaction = ["MULTI", `INCR ${b}`, "ECHO hi", "UNWATCH", "PUBLISH news 3", "EXEC"];
+  const replies = await run(
+    client,
+    script(b, 1),
+    "PUBLISH news 2",
+    ...transaction,
+    script(c, 4),
+    script(a, 5),
+  );
+  assert.deepEqual(replies[7], [1, "hi", "OK", 1]);
+  assert.equal((await subscriber.replies(5)).map((reply) => (reply as Reply[])[2]).join(""), "12345");
+});
+
+test("tracking reports the keys of other shards, and with NOLOOP only the changes of others", async () => {
+  using client = await cluster.client("n1");
+  await run(client, "HELLO 3", "CLIENT TRACKING ON NOLOOP");
+  assert.deepEqual(await run(client, `GET ${b}`, `GET ${b2}`), [null, null]);
+  await run(client, `SET ${b} 1`);
+  await ask("n1.2", `SET ${b2} 1`);
+  assert.deepEqual(await client.reply(), ["invalidate", [b2]]);
+  // A numbered command may get a stored reply, which must not be cached.
+  const session = await client.call("SESSION", "OPEN", 60_000);
+  assert.deepEqual(
+    [
+      ...(await run(client, `SESSION ID ${session} 1 1 EVAL return(redis.call('GET',KEYS[1])) 1 ${c}`)),
+      await client.reply(),
+    ],
+    [null, ["invalidate", [c]]],
+  );
 });
 
 test("scripts are loaded in all shards and run where their keys are", async () => {

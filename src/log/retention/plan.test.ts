@@ -48,6 +48,22 @@ test("snapshots are removed before the window is shortened, except for one in th
   assert.match(plan({ bytesMax: 900, isShort: true }), /^from [1-9]/);
 });
 
+test("the snapshot with the least log around it is removed first, but never the one that replaced the log", () => {
+  const snapshotsOf = (bytesMax: number, history: Partial<History> = {}): string =>
+    plan({ bytesMax }, history).replace(/ log1 .*/, "");
+  assert.equal(snapshotsOf(1201), "from 0: s10 s50 s80");
+  assert.equal(snapshotsOf(1200), "from 0: s10 s40 s70 s80");
+  assert.equal(snapshotsOf(1199), "from 0: s10 s40 s70");
+  assert.equal(snapshotsOf(1000), "from 0: s40 s70");
+  assert.equal(snapshotsOf(1000, { snapshots: [] }), "from 0: s40 s70");
+  assert.equal(snapshotsOf(1000, { resetIndex: 10 }), "from 10: s10 s40");
+  assert.equal(snapshotsOf(1000, { resetIndex: 15 }), "from 20: s20 s50");
+  const longerStart = files.map((file) => (file.name === "log1" ? { ...file, bytes: 400 } : file));
+  assert.equal(snapshotsOf(1300, { files: longerStart }), "from 0: s10 s50");
+  const longerEnd = files.map((file) => (file.name === "log8" ? { ...file, bytes: 400 } : file));
+  assert.equal(snapshotsOf(1300, { files: longerEnd, snapshots: [] }), "from 0: s50 s80");
+});
+
 test("nothing before a missing segment is kept", () => {
   assert.equal(
     plan({}, { files: files.filter(({ name }) => name !== "log6") }),

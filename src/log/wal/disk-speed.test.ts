@@ -14,3 +14,12 @@ test("a disk is fast while some recent write was, unless a later one was very sl
   assert.equal(isFastAfter(0.3, ...Array(16).fill(2)), false);
   assert.equal(isFastAfter(0.3, 200), false);
 });
+
+test("the delay of a write is the time that its size does not explain at 50 MB/s", () => {
+  const speed = new DiskSpeed();
+  speed.add(3);
+  speed.add(14, 500_000);
+  speed.add(2, 500_000);
+  speed.addDelay(5);
+  assert.deepEqual(speed.delays, { count: 4, sumMs: 3 + 4 + 5, squareSum: 9 + 16 + 25 });
+});

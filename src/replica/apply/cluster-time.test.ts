@@ -295,3 +295,20 @@ test("a restarted leader does not slew before it has applied the engine version 
   Object.assign(engine, { version: 9, wallAheadMs: 100 });
   assert.equal(time.estimate() + engine.wallAheadMs, clocks.wall);
 });
+
+test("a leader's time jumps when it is advanced, and no voter's wall clock then seems wrong", () => {
+  const clocks = new Clocks();
+  const state = { version: 2, wallAheadMs: 0, settings: { advancedMs: 0 } };
+  const time = new ClusterTime(clocks, state, true);
+  for (const id of ["n2", "n3"]) time.recordWallTime(id, clocks.wall);
+  for (const advancedMs of [60_000, 60_000, 90_000, ...Array(10).fill(90_000)]) {
+    state.settings.advancedMs = advancedMs;
+    clocks.pass(1_000);
+    for (const id of ["n2", "n3"]) time.recordWallTime(id, clocks.wall);
+    assert.equal(time.estimate(), clocks.wall + advancedMs);
+    assert.deepEqual([time.clockOffsetMs, time.correctedWallAheadMs(["n2", "n3"])], [0, undefined]);
+  }
+  clocks.wall += 5_000;
+  state.wallAheadMs = 2_000;
+  assert.deepEqual([time.estimate(), time.clockOffsetMs], [clocks.wall + 85_000, 3_000]);
+});

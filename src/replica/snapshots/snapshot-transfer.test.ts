@@ -350,6 +350,25 @@ test("an abandoned transfer is deleted, unless it is about to be installed, and 
   assert.equal(await hasFileAfterDiscard(), true);
 });
 
+test("a transfer is not deleted during a write, and none begins during its deletion", async () => {
+  const pair = await Pair.open();
+  pair.sender.send(pair.install(7));
+  const piece = (await pair.next()) as SnapshotPiece;
+  const receive = (): void => pair.receiver.received(piece, term);
+  const discard = (): void => pair.receiver.discard();
+  const hasFileAfter = async (...steps: (() => void)[]): Promise<boolean> => {
+    for (const step of steps) step();
+    await quiet();
+    return [...pair.memberDisk.snapshotFiles().keys()].some((path) => path.includes("received"));
+  };
+  assert.equal(await hasFileAfter(receive, discard), true);
+  pair.messages.length = 0;
+  assert.equal(await hasFileAfter(discard, receive), false);
+  assert.deepEqual(pair.messages, []);
+  assert.equal(await hasFileAfter(receive), true);
+  assert.equal(await hasFileAfter(() => pair.receiver.close(), discard), true);
+});
+
 test("a full disk is reported to the leader, and the received data is removed", async () => {
   const pair = await Pair.open();
   pair.memberDisk.inject({ call: "write", path: "received", nth: 3, code: "EIO" });

@@ -10,6 +10,7 @@ import { limits } from "../../base/limits.ts";
 import { stateHash } from "../../engine/snapshot/state-hash.ts";
 import type { Waiter } from "../../engine/state/waiters/waiter.ts";
 import { engineVersionMax, introducedIn } from "../../engine/version.ts";
+import { ReplyError } from "../../protocol/reply.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { GiveBacks } from "./give-backs.ts";
 
@@ -28,9 +29,19 @@ function start(waits: readonly string[], version: number = engineVersionMax) {
     return result;
   };
   const inFlight: (() => void)[] = [];
-  const giveBacks = new GiveBacks(engine, (words, db, done) =>
-    inFlight.push(() => done(inDatabase(db, () => clients.engine.replies(...words)[0]!))),
-  );
+  /** The names of the submitted commands. */
+  const submitted: string[] = [];
+  /** The error codes with which the next writes fail, instead of being applied. */
+  const failures: string[] = [];
+  const giveBacks = new GiveBacks(engine, (words, db, done) => {
+    submitted.push(/TRACK|RETURN|[LR]PUSH|ZADD/.exec(words.join(" "))![0]);
+    inFlight.push(() => {
+      const code = failures.shift();
+      done(
+        code ? new ReplyError(`${code} failed`) : inDatabase(db, () => clients.engine.replies(...words)[0]!),
+      );
+    });
+  });
   const out = new ReplyWriter();
   let targets: ReturnType<GiveBacks["targetsOf"]>;
   engine.waiters.callers = Object.assign(clients, {
@@ -40,11 +51,12 @@ function start(waits: readonly string[], version: number = engineVersionMax) {
     },
     answered: (waiter: Waiter) => giveBacks.add(waiter, out.cut(0), targets),
   });
-  const commit = (): boolean => inFlight.splice(0).map((apply) => apply()).length > 0;
+  const commit = (count = inFlight.length): boolean =>
+    inFlight.splice(0, count).map((apply) => apply()).length > 0;
   const finish = (): void => {
     for (let commits = 0; commit(); commits++) assert.ok(commits < 5);
   };
-  return { engine, clients, run, inDatabase, commit, finish };
+  return { engine, clients, run, inDatabase, commit, finish, submitted, failures };
 }
 
 const aborted = "EVAL redis.call('del','q')redis.call('expire','q',1)while\ttrue\tdo\tend 0";
@@ -376,3 +388,113 @@ for (const version of [introducedIn.heldReplies, engineVersionMax])
       finish();
       assert.equal(run(list), untouched.run(list));
     });
+
+test("pops share a ticket, and need another only if their key changes before it is issued", () => {
+  for (const [change, expected] of [
+    ["EXISTS q", "TRACK RETURN RETURN"],
+    ["LREM q 0 b", "TRACK RETURN RETURN"],
+    ["EXPIRE q 9", "TRACK TRACK RETURN RETURN RETURN"],
+    ["DEL q", "TRACK RETURN"],
+  ] as const) {
+    const { engine, run, finish, submitted } = start(Array(3).fill("BLPOP q 0"));
+    for (const line of ["RPUSH q a b c", change]) run(line);
+    finish();
+    assert.equal(submitted.join(" "), expected, change);
+    assert.equal(engine.returns.isTracking, false, change);
+  }
+});
+
+test("each key, database and end of a list gets its own elements back", () => {
+  const { engine, clients, run, inDatabase, finish } = start(["BLPOP q 0", "BRPOP q 0", "BLPOP r 0"]);
+  inDatabase(1, () => clients.call("other", "SEEN 0 1 BLPOP q 0".split(" ")));
+  for (const line of ["RPUSH q a b c", "RPUSH r d e"]) run(line);
+  inDatabase(1, () => run("RPUSH q f g"));
+  finish();
+  assert.deepEqual(
+    [run("LRANGE q 0 -1"), run("LRANGE r 0 -1"), inDatabase(1, () => run("LRANGE q 0 -1"))],
+    ['["a", "b", "c"]', '["d", "e"]', '["f", "g"]'],
+  );
+  assert.equal(engine.returns.isTracking, false);
+});
+
+test("a removal drops the elements that were popped before it, and no later ones", () => {
+  const untouched = start([]);
+  const steps = ["RPUSH q a", "RPUSH q a b", "LREM q 0 a", "LREM q 0 b", "commit", "commit"];
+  for (let seed = firstSeed; seed < firstSeed + testSize(40, 5_000); seed++) {
+    const random = new Prng(seed);
+    const store = start(Array(4).fill("BLPOP q 0"));
+    untouched.run("DEL q");
+    const history = ["RPUSH q a", ...Array.from({ length: 6 }, () => random.pick(steps))];
+    for (const line of history)
+      if (line === "commit") store.commit(1);
+      else for (const { run } of [store, untouched]) run(line);
+    while (store.commit());
+    assert.equal(store.run("SORT q ALPHA"), untouched.run("SORT q ALPHA"), history.join(", "));
+    assert.equal(store.engine.returns.isTracking, false);
+  }
+});
+
+test("the count of LREM covers pops that need different tickets", () => {
+  const { run, finish } = start(["BLPOP q 0", "BLPOP q 0"]);
+  for (const line of ["RPUSH q a", "EXPIRE q 50", "RPUSH q a", "LREM q 1 a"]) run(line);
+  finish();
+  assert.equal(run("LRANGE q 0 -1"), '["a"]');
+});
+
+test("a request for a ticket is repeated if its outcome is unknown, and not if it is refused", () => {
+  for (const [code, elements] of [
+    ["UNKNOWN_OUTCOME", '["a", "b"]'],
+    ["ERR", "[]"],
+  ] as const) {
+    const { engine, run, finish, failures } = start(["BLPOP q 0", "BLPOP q 0"]);
+    run("RPUSH q a b");
+    failures.push(code);
+    finish();
+    assert.deepEqual([run("LRANGE q 0 -1"), engine.returns.isTracking], [elements, false], code);
+  }
+});
+
+for (const applied of [0, 1, 2])
+  test(`if the ticket expires after ${applied} of 3 parts, only the others are sent again`, () => {
+    using _limits = lowerLimits({ elementsAtOnce: 1 });
+    const { engine, run, commit, finish } = start(["BLMPOP 0 1 q LEFT COUNT 2", "BLPOP q 0"]);
+    run("RPUSH q a b c d");
+    commit();
+    commit(applied);
+    engine.advance(engine.now + 2 * limits.returnRecordMs, 10);
+    finish();
+    assert.deepEqual([run("LRANGE q 0 -1"), engine.returns.isTracking], ['["a", "b", "c", "d"]', false]);
+  });
+
+test("before tickets, a push that fails does not stop the other parts", () => {
+  using _limits = lowerLimits({ elementsAtOnce: 1 });
+  const { run, finish, failures } = start(["BLMPOP 0 1 q LEFT COUNT 2"], introducedIn.heldReplies);
+  run("RPUSH q a b");
+  failures.push("UNKNOWN_OUTCOME");
+  finish();
+  assert.equal(run("LRANGE q 0 -1"), '["a"]');
+});
+
+for (const version of [introducedIn.heldReplies, engineVersionMax])
+  for (const [owner, isSealed, elements] of [
+    ["a client", false, '["c"]'],
+    ["a link", false, '["a", "b", "c"]'],
+    ["a link whose sender has fetched the reply", true, '["c"]'],
+  ] as const)
+    test(`a pop in the session of ${owner} leaves ${elements} at version ${version}`, () => {
+      using _limits = lowerLimits({ elementsAtOnce: 1 });
+      const { engine, clients, run, finish } = start([], version);
+      const session = run(owner === "a client" ? "SESSION OPEN 60000" : "KVORUM LINK OPEN 60000");
+      clients.call("worker", `SEEN 0 1 SESSION ID ${session} 2 2 BLMPOP 0 1 q LEFT COUNT 2`.split(" "));
+      run("RPUSH q a b c");
+      if (isSealed) run(`KVORUM LINK SEAL ${session} 2`);
+      finish();
+      assert.deepEqual([run("LRANGE q 0 -1"), engine.returns.isTracking], [elements, false]);
+    });
+
+test("nothing is put back for a command that has timed out, or that loses no element", () => {
+  const { clients, run, submitted } = start(["BLPOP q 0", "BLMOVE r s LEFT LEFT 0"]);
+  run(`KVORUM UNBLOCK TIMEOUT ${clients.idOf("BLPOP q 0")}`);
+  run("RPUSH r a b");
+  assert.deepEqual([submitted, run("LRANGE r 0 -1")], [[], '["b"]']);
+});

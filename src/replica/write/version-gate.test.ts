@@ -6,7 +6,8 @@ import { engineVersionMax } from "../../engine/version.ts";
 import type { Clock } from "../../platform/clock.ts";
 import { commandOf } from "../../protocol/commands/table.ts";
 import type { Consensus } from "../consensus/consensus.ts";
-import { VersionGate } from "./version-gate.ts";
+import { heldByMember, olderMember } from "../errors.ts";
+import { VersionGate, type VersionGateParts } from "./version-gate.ts";
 
 const hset = encodeArguments(["HSET", "h", "f", "v"].map((word) => Buffer.from(word)));
 
@@ -41,4 +42,19 @@ test("a command that waits tries again at the next tick, although a later one is
   assert.match(refusal()!, /^ERR 'hset' needs a newer release than engine-version-max allows on n1: to end/);
   engine.raiseVersion(engineVersionMax);
   assert.equal(refusal(), "");
+});
+
+test("the obstacle is a member with an older release, or else one that holds a lower engine version", () => {
+  const ids = ["n1", "n2", "n3"];
+  const obstacleOf = (versions: readonly (number | undefined)[], holds: readonly number[]) => {
+    const roster = {
+      engineVersionOf: (id: string) => versions[ids.indexOf(id)],
+      engineVersionHoldOf: (id: string) => holds[ids.indexOf(id)],
+    };
+    const consensus = { configuration: { members: ids.map((id) => ({ id })) }, roster };
+    return new VersionGate({ consensus } as unknown as VersionGateParts).obstacleTo({ since: 5, what: "X" });
+  };
+  assert.equal(obstacleOf([5, undefined, 6], [5, 6, 5]), undefined);
+  assert.equal(obstacleOf([5, 5, 4], [5, 4, 5]), olderMember("X", "n3"));
+  assert.equal(obstacleOf([5, 5, 5], [5, 4, 5]), heldByMember("X", "n2"));
 });

@@ -53,7 +53,7 @@ export class ClusterRun implements AsyncDisposable {
    */
   readonly engineVersions: Map<string, number | undefined> = new Map();
   /** Further options for the members that start from now on. */
-  clusterOptions: { busyScoreMin?: number } = {};
+  clusterOptions: { busyScoreMin?: number; nodeSessionMs?: number; snapshotPieceBytes?: number } = {};
   readonly #listeners = new Map<string, PeerListener>();
   readonly #first: Configuration;
   #starts = 0;
