@@ -1,3 +1,8 @@
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { Certificates } from "../../src/platform/net/certificates.ts";
+import { TemporaryFolder } from "./temporary-folder.ts";
+
 /**
  * A private key for tests only, and its self-signed certificate for localhost. Generated with:
  *
@@ -23,3 +28,12 @@ SQAwRgIhAJ0TkbGBoQnniy7OT3vy+bhQrenSljQqTe+lAAh4k9VNAiEAj0NbsSrL
 27cGOHgmyQq4zeaHWkl8oHuWu3qdpzoX18g=
 -----END CERTIFICATE-----
 `;
+
+/** Loads `certificate` as a node's own certificate and as its CA. */
+export function loadCertificates(): Certificates {
+  using folder = new TemporaryFolder();
+  const [cert, key] = [join(folder.path, "cert"), join(folder.path, "key")];
+  writeFileSync(cert, certificate);
+  writeFileSync(key, privateKey);
+  return new Certificates({ cert, key, ca: cert });
+}

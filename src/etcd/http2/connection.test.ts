@@ -4,6 +4,8 @@ import http2 from "node:http2";
 import net from "node:net";
 import { after, test } from "node:test";
 import { until } from "../../../test/support/until.ts";
+import { lowerLimits } from "../../../test/support/with-limits.ts";
+import { limits } from "../../base/limits.ts";
 import { systemNet } from "../../platform/net/net-system.ts";
 import { OutputPool } from "../../protocol/output-pool.ts";
 import { Http2Connection, type Http2Host } from "./connection.ts";
@@ -192,11 +194,63 @@ test("malformed frames close the connection with the reason", async () => {
     [[header, [0, 0, 1, 0, 8, 0, 0, 0, 1, 9]], "a padding that is too long"],
     [[[0, 0, 4, 8, 0, 0, 0, 0, 0, 0, 0, 0, 0]], "an empty window update"],
     [[[0, 0, 4, 8, 0, 0, 0, 0, 0, 0x7f, 0xff, 0xff, 0xff]], "a window that is too large"],
+    [[header, [0, 0, 4, 8, 0, 0, 0, 0, 1, 0x7f, 0xff, 0xff, 0xff]], "a window that is too large"],
     [[[0, 0, 5, 4, 0, 0, 0, 0, 0, 1, 2, 3, 4, 5]], "settings of a wrong length"],
     [[[0, 0, 0, 5, 0, 0, 0, 0, 1]], "a push from a client"],
   ] as const) {
     match(await raw(...frames), new RegExp(`${reason}$`));
   }
+});
+
+test("the server acknowledges, resets and closes with the frames of RFC 9113", async (t) => {
+  using _ = lowerLimits({ http2StreamsMax: 1 });
+  // The response ends before the request does.
+  t.mock.method(Echo.prototype, "received", function (this: Echo) {
+    this.stream.end(trailer);
+    this.stream.respond(statusOk);
+  });
+  const [settings, ping] = [
+    Buffer.from("000000040000000000", "hex"),
+    [0, 0, 8, 6, 0, 0, 0, 0, 0, ...Buffer.alloc(8, 7)],
+  ];
+  const header = (id: number, flagBits: number) => [0, 0, 1, 1, flagBits, 0, 0, 0, id, 0x82];
+  const [data, windowUpdate] = [
+    [0, 0, 1, 0, 0, 0, 0, 0, 3, 1],
+    [0, 0, 4, 8, 0, 0, 0, 0, 3, 0, 0, 0, 1],
+  ];
+  const push = [0, 0, 0, 5, 0, 0, 0, 0, 1];
+  const text = await raw(
+    [...settings],
+    ping,
+    header(1, 5),
+    header(3, 4),
+    header(5, 4),
+    data,
+    windowUpdate,
+    push,
+  );
+  const frames: string[] = [];
+  for (let bytes = Buffer.from(text, "latin1"); bytes.length > 0; ) {
+    const [end, type] = [9 + bytes.readUIntBE(0, 3), bytes[3]!];
+    const payload = type === 1 || type === 4 ? "" : bytes.toString("hex", 9, Math.min(end, 17));
+    frames.push(`type ${type} flags ${bytes[4]} stream ${bytes.readUInt32BE(5)} ${payload}`.trim());
+    ok(end <= bytes.length);
+    bytes = bytes.subarray(end);
+  }
+  deepEqual(frames, [
+    "type 4 flags 0 stream 0",
+    `type 8 flags 0 stream 0 ${(limits.http2WindowBytes - 65_535).toString(16).padStart(8, "0")}`,
+    "type 4 flags 1 stream 0",
+    "type 6 flags 1 stream 0 0707070707070707",
+    "type 1 flags 4 stream 1",
+    "type 1 flags 5 stream 1",
+    "type 1 flags 4 stream 3",
+    "type 3 flags 0 stream 5 00000007",
+    "type 1 flags 5 stream 3",
+    "type 3 flags 0 stream 3 00000000",
+    "type 7 flags 0 stream 0 0000000500000001",
+  ]);
+  match(text, /a push from a client$/);
 });
 
 test("a header may come in many frames, but not in too many", async () => {

@@ -1,17 +1,14 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { writeFileSync } from "node:fs";
 import net from "node:net";
-import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import { type TestContext, test } from "node:test";
 import tls from "node:tls";
-import { certificate, privateKey } from "../../../test/support/certificate.ts";
-import { TemporaryFolder } from "../../../test/support/temporary-folder.ts";
+import { loadCertificates } from "../../../test/support/certificate.ts";
 import { until } from "../../../test/support/until.ts";
-import { lowerLimits } from "../../../test/support/with-limits.ts";
+import { limits } from "../../base/limits.ts";
+import { systemClock } from "../clock.ts";
 import { silentLogger } from "../logger.ts";
-import { Certificates } from "./certificates.ts";
 import { memberVerification } from "./member-dialer.ts";
 import { MemberNames } from "./member-names.ts";
 import { systemNet } from "./net-system.ts";
@@ -19,11 +16,7 @@ import type { TlsPortOptions } from "./tls-port.ts";
 
 /** Opens a peer port with TLS. Returns its log, a connection to it, and a ClientHello. */
 async function start(t: TestContext, changes: Partial<TlsPortOptions> = {}) {
-  using folder = new TemporaryFolder();
-  const [cert, key] = [join(folder.path, "cert"), join(folder.path, "key")];
-  writeFileSync(cert, certificate);
-  writeFileSync(key, privateKey);
-  const certificates = new Certificates({ cert, key, ca: cert });
+  const certificates = loadCertificates();
   const lines: string[] = [];
   const logger = { ...silentLogger, info: (line: string) => void lines.push(line) };
   const members = memberVerification(new MemberNames(certificates, []), logger);
@@ -55,20 +48,31 @@ test("a member that gave up before this node could reply gets no handshake", asy
   assert.deepEqual([socket.bytesRead, lines], [0, []]);
 });
 
-for (const [peerGreetingMsMax, cause] of [
-  [600_000, /because it rejected this node's certificate/],
-  [0, /because it timed out/],
+for (const [elapsedMs, cause] of [
+  [limits.peerGreetingMsMax / 2 - 1, /because it rejected this node's certificate/],
+  [limits.peerGreetingMsMax / 2, /because it timed out/],
 ] as const)
-  test(`a member that closes ${peerGreetingMsMax > 0 ? "soon" : "long"} after the reply is logged with the likely cause`, async (t) => {
-    using _ = lowerLimits({ peerGreetingMsMax });
+  test(`a member that closes ${elapsedMs} ms after the reply is logged with the likely cause`, async (t) => {
+    let nowMs = 1e6;
+    t.mock.method(systemClock, "monotonicMs", () => nowMs);
     const { lines, hello, socket } = await start(t);
     socket.write(hello);
     await once(socket, "data");
+    nowMs += elapsedMs;
     socket.end();
+    await once(socket, "close");
     await until(() => lines.length > 0);
     assert.match(lines[0]!, /with 127\.0\.0\.1:\d+ failed/);
     assert.match(lines[0]!, cause);
   });
+
+test("a member whose handshake is malformed is logged with the error", async (t) => {
+  const { lines, hello, socket } = await start(t);
+  socket.on("error", () => {}).write(hello.fill(0xff, 5));
+  await until(() => lines.length > 0);
+  assert.match(lines[0]!, /failed: ERR_SSL_\w+$/);
+  socket.destroy();
+});
 
 for (const full of ["accepted", "handshake"] as const)
   test(`without room in the stage "${full}", a new connection is closed until an earlier one has gone`, async (t) => {
