@@ -24,9 +24,9 @@ export class RestConnection extends Bridge implements CountedClient {
   countedBytes = 0;
   isGone = false;
   /** Whether a request has been authenticated. */
-  #hasLoggedIn = false;
+  hasLoggedIn = false;
   /** Whether the current request has had to wait for the startup gate. */
-  #isDelayed = false;
+  isDelayed = false;
   readonly #server: ServerContext;
   readonly #gate: StartupGate;
   readonly #stream: Stream;
@@ -52,11 +52,6 @@ export class RestConnection extends Bridge implements CountedClient {
     this.#stream = stream;
     this.#isInsecure = isInsecure;
     this.#lastActiveMs = server.coarseMs;
-  }
-
-  /** Whether `login-timeout` applies. */
-  get awaitsLogin(): boolean {
-    return !this.#hasLoggedIn && !this.#isDelayed;
   }
 
   async serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -86,7 +81,7 @@ export class RestConnection extends Bridge implements CountedClient {
       if (!this.#isClosing) sendError(response, error);
     } finally {
       this.#requests--;
-      this.#isDelayed = false;
+      this.isDelayed = false;
       this.#receiver = undefined;
       this.#lastActiveMs = this.#server.coarseMs;
       this.#count(0);
@@ -212,7 +207,7 @@ export class RestConnection extends Bridge implements CountedClient {
     const isShort = encoding === undefined && Number(length) <= limits.unauthenticatedRequestBytesMax;
     const body = isShort ? await this.#readBody(request) : undefined;
     if (body !== undefined && isAnsweredAtStart(this.#server, target, body)) return body;
-    this.#isDelayed = true;
+    this.isDelayed = true;
     this.#closeClient();
     this.#count(body?.length ?? 0);
     await this.#gate.outlastLoading(limits.restCatchUpMsMax, () => !this.isGone);
@@ -248,7 +243,7 @@ export class RestConnection extends Bridge implements CountedClient {
     this.#client = client;
     if (login.command !== undefined) await this.#expectOk(login.command);
     this.#login = login;
-    this.#hasLoggedIn = true;
+    this.hasLoggedIn = true;
   }
 
   /** The node has closed the client: for CLIENT KILL, a limit or its shutdown. That applies to the HTTP connection too. */

@@ -124,7 +124,11 @@ export class RestServer {
       this.#connections.delete(duplex);
       this.#guard.leave(stream);
     });
-    const error = this.#guard.enter(stream, () => connection.awaitsLogin);
+    const error = this.#guard.enter(
+      stream,
+      () => !connection.hasLoggedIn,
+      () => connection.isDelayed,
+    );
     if (this.#isClosed) duplex.destroy();
     else if (error === "") this.#http.emit("connection", duplex);
     else connection.refuse(finalHttpResponse(503, JSON.stringify({ error })));

@@ -5,6 +5,8 @@ import { hostOf } from "./host.ts";
 
 export interface LimitedClient {
   readonly state: { readonly remoteAddress: string; readonly connectedMs: number };
+  /** Whether the node is delaying the client's login. `login-timeout` applies again afterwards. */
+  readonly isLoginDelayed?: (() => boolean) | undefined;
   close(mode: "timeout"): void;
 }
 
@@ -59,6 +61,7 @@ export class ConnectionLimits<Client extends LimitedClient> {
   }
 
   #timeOut(connection: Client): void {
+    if (connection.isLoginDelayed?.()) return;
     if (!this.#timedOut.has(connection)) this.#stats.loginTimeouts++;
     this.#timedOut.add(connection);
     connection.close("timeout");

@@ -27,7 +27,7 @@ export class PortGuard {
    * Counts a new connection and returns "", or returns the error for an exceeded limit. `isUnauthenticated`
    * returns whether it still has to log in.
    */
-  enter(stream: Stream, isUnauthenticated: () => boolean): string {
+  enter(stream: Stream, isUnauthenticated: () => boolean, isLoginDelayed?: () => boolean): string {
     const { settings, clock, stats } = this.#server;
     const { remoteAddress } = stream;
     const isWithinLimit = this.#limits.allows(remoteAddress);
@@ -36,7 +36,7 @@ export class PortGuard {
       return `ERR max number of clients${isWithinLimit ? "" : " from your address"} reached`;
     }
     const state = { remoteAddress, connectedMs: clock.monotonicMs() };
-    const client = { state, isUnauthenticated, close: () => stream.destroy() };
+    const client = { state, isUnauthenticated, isLoginDelayed, close: () => stream.destroy() };
     this.#clients.set(stream, client);
     this.#limits.add(client);
     return "";

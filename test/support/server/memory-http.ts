@@ -1,3 +1,4 @@
+import { type Clock, sleep } from "../../../src/platform/clock.ts";
 import type { Stream } from "../../../src/platform/net/net.ts";
 import type { MemoryNet, Peer } from "./memory-net.ts";
 
@@ -54,4 +55,9 @@ export class MemoryHttp {
   call(request: string, headers?: Headers, body?: string): Promise<string> {
     return this.send(request, headers, body).response();
   }
+}
+
+/** Lets at least 5 ms of virtual time pass. The HTTP server of Node.js continues only when that time has advanced. */
+export async function passWithHttp(clock: Clock, ms: number = 5): Promise<void> {
+  for (const stepMs of [1, 1, 1, 1, ms - 4]) await sleep(clock, stepMs);
 }
