@@ -50,7 +50,10 @@ for (const [name, iterationMs, arrivals, closesAtMs] of [
         return { received: () => true, drained() {}, ended() {}, closed() {} };
       },
     });
-    t.mock.method(systemClock, "monotonicMs", () => 1e6 + nowMs);
+    // A mock would record thousands of calls.
+    const { monotonicMs } = systemClock;
+    systemClock.monotonicMs = () => 1e6 + nowMs;
+    t.after(() => Object.assign(systemClock, { monotonicMs }));
     let closedAtMs: number | undefined;
     void listener.drain!().then(() => (closedAtMs = nowMs));
     const closings: Promise<unknown>[] = [];
