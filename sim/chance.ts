@@ -12,26 +12,12 @@ export function drawMs(random: Prng, { minMs, meanMs }: Delay): number {
   return minMs - (meanMs - minMs) * Math.log(share);
 }
 
-/**
- * Returns the items in a random, but not uniformly distributed order: a binary insertion sort whose comparisons are
- * drawn. Unlike `Array.prototype.sort`, it makes the same draws on every Node.js release, which recorded seeds rely on.
- */
+/** Returns a randomly shuffled copy. Unlike a sort with random comparisons, it is uniform and the same on every Node.js release. */
 export function shuffled<T>(random: Prng, items: readonly T[]): T[] {
-  if (items.length < 2) return [...items];
-  const isLess = (): boolean => random.below(3) === 0;
-  const isDescending = isLess();
-  let runLength = 2;
-  while (runLength < items.length && isLess() === isDescending) runLength++;
-  const result = items.slice(0, runLength);
-  if (isDescending) result.reverse();
-  for (const item of items.slice(runLength)) {
-    let [low, high] = [0, result.length];
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if (isLess()) high = middle;
-      else low = middle + 1;
-    }
-    result.splice(low, 0, item);
+  const result = [...items];
+  for (let i = result.length - 1; i > 0; i--) {
+    const other = random.below(i + 1);
+    [result[i], result[other]] = [result[other]!, result[i]!];
   }
   return result;
 }
