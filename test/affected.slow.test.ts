@@ -18,14 +18,16 @@ test("every group tests existing parts, and every module is tested by a group", 
 });
 
 test("a source file affects the groups of its module, and shared code affects all", () => {
-  assert.deepEqual(groupsOf("src/migrate/any.ts"), ["migration"]);
-  assert.deepEqual(groupsOf("src/migrate/any.ts", "deploy/compose.yaml"), ["migration", "operations"]);
+  assert.deepEqual(groupsOf("src/sentinel/any.ts"), ["clients"]);
+  assert.deepEqual(groupsOf("src/sentinel/any.ts", "deploy/compose.yaml"), ["clients", "operations"]);
+  // The slow tests in src/watches belong to this group.
+  assert.ok(groupsOf("src/watches/any.ts").includes("engine"));
   assert.deepEqual(groupsOf("src/base/ring.ts"), groups);
   assert.deepEqual(groupsOf("package-lock.json"), groups);
 });
 
 test("a test file affects only its own group", () => {
-  assert.deepEqual(groupsOf("test/cli/helm.slow.test.ts"), ["operations"]);
+  assert.deepEqual(groupsOf("test/image/image.slow.test.ts"), ["operations"]);
   assert.deepEqual(groupsOf("src/base/ring.test.ts", "test/security/tls.slow.test.ts"), []);
 });
 

@@ -3,68 +3,37 @@ import { join, posix } from "node:path";
 import { listOf, slowLists } from "./lists.ts";
 
 /**
- * The parts of the product that each group tests, as path prefixes. Imports cannot tell this, because most tests
- * start the whole program.
+ * The parts of the product that each group tests, as path prefixes, in addition to those that its test files import
+ * or are next to. Imports cannot tell all of them, because most tests start the whole program.
  */
 export const testedParts: Readonly<Record<string, readonly string[]>> = {
-  backups: modules("backups", "log", "node", "platform", "remote", "replica", "engine/snapshot"),
+  backups: modules("backups cli engine/snapshot log node platform remote replica"),
   clients: [
-    ...modules("adapters", "client", "engine", "http", "node", "protocol", "sentinel", "server", "watches"),
+    ...modules("adapters client engine http node protocol sentinel server watches"),
     ...["docs/guides/", "examples/", "scripts/library.", "scripts/inline-assets.", "scripts/entry-points."],
   ],
-  cluster: modules(
-    "certificates",
-    "log",
-    "node",
-    "peers",
-    "platform",
-    "raft",
-    "replica",
-    "server",
-    "supervisor",
-  ),
-  endurance: modules("engine", "etcd", "http", "lua", "pubsub", "replica", "server", "watches"),
-  engine: modules("engine", "json", "log", "lua", "rdb"),
-  migration: modules("migrate", "rdb", "engine/commands/dump", "engine/types"),
+  cluster: modules("certificates cli log node peers platform raft remote replica server supervisor"),
+  endurance: modules("engine etcd http lua pubsub replica server watches"),
+  engine: modules("engine json log lua rdb"),
+  migration: modules("cli engine etcd migrate rdb"),
   operations: [
-    ...modules("certificates", "cli", "http", "node", "settings", "supervisor"),
-    ...["dashboard/", "deploy/", ".dockerignore"],
+    ...modules("certificates cli http node remote settings supervisor"),
+    ...["dashboard/", "deploy/", ".dockerignore", "scripts/dashboard."],
   ],
-  planted: modules("client", "engine", "etcd", "log", "raft", "replica", "server", "shards", "watches"),
-  protocols: modules("engine", "etcd", "json", "lua", "protocol", "pubsub", "server", "watches"),
-  releases: modules(
-    "cli",
-    "client",
-    "engine",
-    "json",
-    "log",
-    "lua",
-    "peers",
-    "protocol",
-    "rdb",
-    "server",
-    "settings",
+  planted: modules("client engine etcd log raft replica server shards watches"),
+  protocols: modules("engine etcd json lua protocol pubsub server watches"),
+  releases: modules("cli client engine json log lua node peers protocol raft rdb replica server settings"),
+  shards: modules(
+    "backups cli client engine migrate node peers pubsub raft replica server shards supervisor",
   ),
-  shards: modules("node", "replica", "server", "shards", "engine/commands/shard"),
-  simulator: modules(
-    "client",
-    "engine",
-    "etcd",
-    "log",
-    "peers",
-    "raft",
-    "replica",
-    "server",
-    "shards",
-    "watches",
-  ),
+  simulator: modules("client engine etcd log peers pubsub raft replica server shards watches"),
 };
 
 /** A change to these paths affects every group. */
 const sharedParts: readonly string[] = [
   ...modules("base"),
   ...["bin/", "package.json", "package-lock.json", "tsconfig.json", ".ci/install"],
-  ...["scripts/bundl", "scripts/launcher.", "scripts/link-chunks."],
+  ...["scripts/bundl", "scripts/code-cache.", "scripts/launcher.", "scripts/link-chunks."],
 ];
 
 /** Returns the groups whose results can depend on the `changed` files of the checkout in `root`. */
@@ -78,8 +47,8 @@ export function affectedGroups(root: string, changed: readonly string[]): string
   );
 }
 
-function modules(...names: string[]): string[] {
-  return names.map((name) => `src/${name}/`);
+function modules(names: string): string[] {
+  return names.split(" ").map((name) => `src/${name}/`);
 }
 
 /** The tests and their helpers, each with the paths of the modules and pages that it imports, starts or reads. */
@@ -112,7 +81,12 @@ function referencesOf(path: string, text: string): Set<string> {
 
 /** Returns the test files that are `file` or use it, directly or through helpers. */
 function testsThatUse(file: string, references: References): string[] {
-  if (file.startsWith("src/") && !isTest(file)) return [];
+  // Nearly every test uses a source file through some helper, so only direct imports and the same module count.
+  if (/^src\/.+(?<!\.test)\.ts$/.test(file)) {
+    const module = `${file.split("/", 2).join("/")}/`;
+    const isUser = (path: string): boolean => path.startsWith(module) || references.get(path)!.has(file);
+    return [...references.keys()].filter(isTest).filter(isUser);
+  }
   const users = new Set([file]);
   for (const used of users)
     for (const [path, targets] of references) if (targets.has(used) && !isTest(used)) users.add(path);
