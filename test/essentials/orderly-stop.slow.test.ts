@@ -92,10 +92,10 @@ const protocols: Readonly<Record<string, Protocol>> = {
 
 describe("a stopping member", () => {
   let cluster: EmbeddedCluster;
-  let patience: Disposable;
+  let longTimeouts: Disposable;
   before(async () => {
     const ms = 60_000;
-    patience = lowerLimits({
+    longTimeouts = lowerLimits({
       handOverMsMax: ms,
       shutdownMsMax: ms,
       drainMsMax: ms,
@@ -105,7 +105,7 @@ describe("a stopping member", () => {
     });
     cluster = await startCluster({ restListen: 0, etcdListen: 0, httpListen: 0, writeTimeout: ms });
   });
-  after(() => cluster.stop().finally(() => patience[Symbol.dispose]()));
+  after(() => cluster.stop().finally(() => longTimeouts[Symbol.dispose]()));
 
   for (const [name, { portOf, send }] of Object.entries(protocols))
     test(`closes its port, and answers the ${name} writes that wait for a quorum`, async () => {

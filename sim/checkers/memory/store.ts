@@ -30,7 +30,7 @@ export interface StoreRecount {
 /** The estimates of the engine for what it does not keep in pages. */
 const overheadBytes = { session: 256, reply: 64, loadedScript: 256, lease: 56, leasedKey: 200 };
 
-/** Recounts the memory of a store from its data, without reading a counter. It must be called between log entries. */
+/** Recounts the memory of a store from its data and the sizes of its pages, without reading a total. It must be called between log entries. */
 export function recountStore(state: State): StoreRecount {
   const keyspaces = state.keyspaces.map(recountKeyspace);
   const byDatabase = privateField<(DatabaseHistory | undefined)[]>(state.history, "#databases");

@@ -6,7 +6,7 @@ import { drainMarginBytes, etcdMarginShare, unreleasedBytesMax } from "./margins
 export interface Usage {
   /** The empty process. */
   readonly baselineBytes: number;
-  /** The whole store. The following measurements, up to `surplusBytes`, are parts of it. */
+  /** The whole store, including deleted data, histories, the etcd database, sessions, scripts, leases and the surplus. */
   readonly storeBytes: number;
   /** Deleted data that has not been released yet. */
   readonly looseBytes: number;
@@ -16,13 +16,13 @@ export interface Usage {
   readonly etcd: Readonly<Record<"keyBytes" | "gapBytes" | "historyBytes", number>> | undefined;
   readonly sessionAndScriptBytes: number;
   readonly leaseBytes: number;
-  /** See `SplitSurplus`. */
+  /** The other shard's keys after a split, and the gaps that their deletion leaves. */
   readonly surplusBytes: number;
-  /** See `InheritedExcess`. */
+  /** The lowest excess over a default limit since the data was loaded, or the limit changed. */
   readonly inheritedBytes: number;
   /** The container or machine of the smallest member. */
   readonly smallestMemoryBytes: number;
-  /** Whether the write that asks has done its share of the defragmentation. It does not wait for the rest. */
+  /** Whether `reclaim` has used all its steps. Memory that is still unreleased then does not refuse a write. */
   readonly hasDefragmented: boolean;
 }
 
@@ -68,7 +68,7 @@ export interface Assessment {
   /** The memory of a reserved etcd database and of its history that does not count toward maxmemory. */
   readonly etcdBytes: number;
   /**
-   * The memory of the histories that give way to current data at maxmemory, so that deleting a key makes room although
+   * The memory of the histories that are trimmed to make room for current data at maxmemory, so that deleting a key frees memory although
    * its value is kept. That of a reserved etcd database does not, as in etcd.
    */
   readonly uncountedHistoryBytes: number;
