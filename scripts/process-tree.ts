@@ -34,13 +34,7 @@ export class ProcessTree {
   }
 
   kill(): void {
-    for (const pid of this.#pids()) {
-      try {
-        process.kill(pid, "SIGKILL");
-      } catch {
-        // The process has exited since it was listed.
-      }
-    }
+    for (const pid of this.#pids()) killIfRunning(pid);
   }
 
   /** Lists parents before their children. */
@@ -48,6 +42,15 @@ export class ProcessTree {
     const pids = [this.#pid];
     for (const pid of pids) pids.push(...childrenOf(pid));
     return pids;
+  }
+}
+
+/** Kills a process, or the process group `-pid` if `pid` is negative. */
+export function killIfRunning(pid: number): void {
+  try {
+    process.kill(pid, "SIGKILL");
+  } catch {
+    // It has exited already.
   }
 }
 

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import type { Readable } from "node:stream";
-import { ProcessTree } from "./process-tree.ts";
+import { killIfRunning, ProcessTree } from "./process-tree.ts";
 import type { FileReport } from "./test-report.ts";
 import type { TestMessage } from "./test-reporter.ts";
 
@@ -20,6 +20,8 @@ export interface TestProcessOptions {
   readonly timeoutMs: number;
   /** The built project whose loader runs the files. By default, this one. */
   readonly root?: string;
+  /** Starts a process group, and kills the rest of it when the test process exits. Needs a POSIX system. */
+  readonly killsOrphans?: boolean;
   readonly nodeFlags?: readonly string[];
   readonly environment?: Readonly<Record<string, string>>;
 }
@@ -38,7 +40,7 @@ export class TestProcess {
   #current = 0;
 
   constructor(files: readonly TestFile[], options: TestProcessOptions) {
-    const { timeoutMs, root = ownRoot, nodeFlags = [], environment } = options;
+    const { timeoutMs, root = ownRoot, killsOrphans = false, nodeFlags = [], environment } = options;
     this.#files = files;
     const loader = join(root, "dist/scripts/test-loader.js");
     const child = spawn(
@@ -46,12 +48,14 @@ export class TestProcess {
       [reporter, ...nodeFlags, loader, ...files.map(({ path }) => path)],
       {
         cwd: root,
+        detached: killsOrphans,
         // Tests trust only the certificates that they create, and loading others adds 0.2 s to the start of each process.
         env: { ...process.env, NODE_EXTRA_CA_CERTS: undefined, ...environment },
         stdio: ["ignore", "pipe", "pipe", "pipe"],
       },
     );
     this.tree = new ProcessTree(child.pid!);
+    if (killsOrphans) child.once("exit", () => killIfRunning(-child.pid!));
     const timer = setTimeout(() => this.kill(`no progress and no exit for ${timeoutMs} ms`), timeoutMs);
     for (const output of [child.stdout!, child.stderr!])
       output.setEncoding("utf8").on("data", (text: string) => files[this.#current]!.report.printed(text));

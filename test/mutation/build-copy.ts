@@ -6,10 +6,10 @@ import { TemporaryFolder } from "../support/temporary-folder.ts";
 import type { Mutant } from "./draw.ts";
 import { withSwitches } from "./mutations.ts";
 
-/** A temporary copy of the built project, with a switch for each mutant in its modules and bundles. */
+/** A temporary copy of the built project. */
 export class BuildCopy extends TemporaryFolder {
-  constructor(root: string, mutants: readonly Mutant[]) {
-    super();
+  /** Copies the project in `root`, and adds a switch for each mutant to its modules and bundles. */
+  build(root: string, mutants: readonly Mutant[]): void {
     for (const name of readdirSync(root)) {
       const [from, to] = [join(root, name), join(this.path, name)];
       if (linkedFolders.includes(name)) symlinkSync(from, to);

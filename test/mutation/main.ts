@@ -100,7 +100,8 @@ async function test(jobs: readonly Job[]): Promise<void> {
   const stop = new AbortController();
   setTimeout(() => stop.abort(), options.minutes * 60_000 - performance.now()).unref();
   for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => stop.abort());
-  using copy = new BuildCopy(root, mutants);
+  using copy = new BuildCopy();
+  copy.build(root, mutants);
   const descriptions = new Map(mutants.map(({ id, description }) => [id, `${id} ${description}`]));
   const titleOf = ({ file, test }: Failure): string => [file, ...test].join(" › ");
   const counts = { caught: 0, timeout: 0 };
@@ -111,6 +112,7 @@ async function test(jobs: readonly Job[]): Promise<void> {
       counts[verdict]++;
       console.log(`${verdict} ${descriptions.get(id)}\n  in ${titleOf(failure)}`);
     },
+    onSkipped: (reason) => console.log(`skipped in ${reason}`),
     onUnusable: (failure) => console.log(`ignored, because it fails without a mutant: ${titleOf(failure)}`),
   });
   await runWithinCores(jobs, availableParallelism(), async ({ files, seconds, isQuick }) => {

@@ -125,6 +125,6 @@ const luaRules: readonly (readonly [RegExp, ...string[]])[] = [
   [/ - /g, " + "],
   [/math\.min/g, "math.max"],
   [/math\.max/g, "math.min"],
-  // A line with one call or assignment.
-  [/(?<=\n *)[\w.]+(?:\(.*\)| = .*)(?=\n)/g, ""],
+  // A line with one call or assignment that opens no function.
+  [/(?<=\n *)(?!.*\bfunction\b)[\w.]+(?:\(.*\)| = .*)(?=\n)/g, ""],
 ];

@@ -67,6 +67,7 @@ async function search(ids: string[], files: Record<string, string>, timeoutMs = 
   const verdicts: string[] = [];
   const running = new Search(ids, {
     run: (trial) => runTrial(root, { ...trial, timeoutMs }, new AbortController().signal),
+    onSkipped: (reason) => verdicts.push(`skipped ${reason}`),
     onCaught: (id, { file, test, isTimeout }) =>
       verdicts.push([isTimeout ? "timeout" : "caught", id, file, ...test].join(" ")),
     onUnusable: ({ file }) => verdicts.push(`unusable ${file}`),
@@ -89,11 +90,11 @@ test("a failure is attributed to its mutant, and a survivor names the files that
 });
 
 test("a test that fails anyway, or only with two mutants together, catches none", async () => {
-  const { verdicts, survivors } = await search(["x", "y"], {
+  const { verdicts, survivors } = await search(["x", "y", "z"], {
     broken: `test("fails", () => { on("x"); ok(false); });`,
-    pair: `test("needs both", () => ok(!(on("x") && on("y"))));`,
+    pair: `test("needs both", () => ok(!(on("x") && on("y")))); test("later", () => ok(!on("z")));`,
   });
-  assert.deepEqual(verdicts, ["unusable src/broken.ts"]);
+  assert.deepEqual(verdicts, ["unusable src/broken.ts", "caught z src/pair.ts later"]);
   assert.deepEqual(Object.keys(survivors), ["x", "y"]);
 });
 
@@ -110,6 +111,19 @@ test("mutants are caught in top-level code, in a child process, after an earlier
   assert.deepEqual(
     verdicts.map((verdict) => verdict.replace(/ t$/, "")),
     ["top", "child", "earlier", "exit"].map((name) => `caught ${name} src/${name}.ts`),
+  );
+});
+
+test("a trial reports skipped tests, and ends the processes that a crashed test has left", async () => {
+  const orphan = `spawn(process.execPath, ["-e", "setTimeout(() => {}, 100000)"], { stdio: "inherit" })`;
+  const { verdicts } = await search(["exit"], {
+    a: `test("t", { skip: "needs x" }, () => {});`,
+    b: `import { spawn } from "node:child_process"; test("t", () => { if (on("exit")) { ${orphan}; process.exit(3); } });`,
+  });
+  // An orphan that kept the pipes open would make the exit look like a timeout.
+  assert.deepEqual(
+    verdicts.map((verdict) => verdict.replace(/ t$/, "")),
+    ["skipped src/a.ts: needs x", "caught exit src/b.ts"],
   );
 });
 

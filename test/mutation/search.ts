@@ -4,8 +4,10 @@ export interface SearchOptions {
   run(trial: Trial): Promise<TrialResult>;
   /** Called when a test fails with this mutant alone, and passes without it. */
   onCaught(id: string, failure: Failure): void;
-  /** Called for a file that fails without any mutant. It says nothing about them. */
+  /** Called for a file that fails without any mutant, and so cannot catch one. */
   onUnusable(failure: Failure): void;
+  /** Called with the file and the reason when a test is skipped, usually because a program is missing. */
+  onSkipped(reason: string): void;
 }
 
 /**
@@ -30,7 +32,8 @@ export class Search {
     let remaining = files;
     while (remaining.length > 0 && this.survivors.size > 0) {
       const trial = { files: remaining, active: [...this.survivors.keys()], timeoutMs };
-      const { failure, executed } = await this.#run(trial);
+      const { failure, executed, skipped } = await this.#run(trial);
+      for (const reason of skipped) this.#options.onSkipped(reason);
       let finished = failure === undefined ? remaining.length : remaining.indexOf(failure.file);
       if (failure !== undefined) {
         // Top-level code runs once per process, so the mutants of earlier files are suspects too.
@@ -52,9 +55,9 @@ export class Search {
       const control = await this.#run(trial);
       if (control.failure === undefined) {
         // A test that is close to the limit without a mutant must not time out by chance.
-        const patient = { ...trial, timeoutMs: Math.max(timeoutMs, 3 * (performance.now() - startMs)) };
-        // Most failures come from the mutant that was executed last.
-        if (await this.#bisect(patient, suspects, 1)) return true;
+        trial.timeoutMs = Math.max(timeoutMs, 3 * (performance.now() - startMs));
+        // Most failures come from the mutant that was executed last. Later tests may catch those that were not executed.
+        if (await this.#bisect(trial, [...new Set([...suspects, ...this.survivors.keys()])], 1)) return true;
       } else if (test.length === 0) this.#options.onUnusable(control.failure);
     }
     return false;
@@ -71,7 +74,9 @@ export class Search {
         if (this.survivors.delete(ids[0]!)) this.#options.onCaught(ids[0]!, failure);
         return true;
       }
-      if (await this.#bisect(trial, ids.toReversed(), ids.length >> 1)) return true;
+      const ordered = [...new Set([...ids.toReversed(), ...active])];
+      if (ids.length === 0) this.#options.onUnusable(failure);
+      else if (await this.#bisect(trial, ordered, ids.length >> 1)) return true;
     }
     return false;
   }

@@ -27,6 +27,8 @@ export interface TrialResult {
   readonly failure: Failure | undefined;
   /** The active mutants that each file has executed, in order of first execution. */
   readonly executed: ReadonlyMap<string, readonly string[]>;
+  /** The file and the reason of each skipped test. */
+  readonly skipped: ReadonlySet<string>;
 }
 
 /** Runs tests of the built project in `root` until the first one fails. Rejects if `signal` aborts. */
@@ -36,14 +38,16 @@ export async function runTrial(root: string, trial: Trial, signal: AbortSignal):
   const log = join(folder.path, "mutants.log");
   writeFileSync(log, "");
   let failure: Failure | undefined;
+  const skipped = new Set<string>();
   const files = trial.files.map((name) =>
-    watchFile(root, name, (found) => {
+    watchFile(root, name, skipped, (found) => {
       failure ??= found;
       child.kill("a test has failed");
     }),
   );
   const child = new TestProcess(files, {
     root,
+    killsOrphans: true,
     timeoutMs: trial.timeoutMs,
     nodeFlags: [
       `--import=${join(root, "dist/test/mutation/switch.js")}`,
@@ -56,7 +60,7 @@ export async function runTrial(root: string, trial: Trial, signal: AbortSignal):
   await child.ended;
   signal.removeEventListener("abort", abort);
   signal.throwIfAborted();
-  return { failure, executed: parseLog(readFileSync(log, "utf8"), files) };
+  return { failure, skipped, executed: parseLog(readFileSync(log, "utf8"), files) };
 }
 
 /** The temporary directory of a trial. A killed test neither removes its files nor unmounts its file systems. */
@@ -70,7 +74,12 @@ class TrialFolder extends TemporaryFolder {
   }
 }
 
-function watchFile(root: string, file: string, onFailure: (failure: Failure) => void): TestFile {
+function watchFile(
+  root: string,
+  file: string,
+  skipped: Set<string>,
+  onFailure: (failure: Failure) => void,
+): TestFile {
   let running: readonly string[] = [];
   return {
     name: file,
@@ -78,7 +87,9 @@ function watchFile(root: string, file: string, onFailure: (failure: Failure) => 
     report: {
       failures: [],
       printed() {},
-      receive({ type, path }) {
+      receive(message) {
+        const { type, path } = message;
+        if (message.type === "skipped") skipped.add(`${file}: ${message.reason}`);
         running = type === "running" ? path : path.slice(0, -1);
         if (type === "failed") onFailure({ file, test: path, isTimeout: false });
       },

@@ -7,6 +7,6 @@ export class TemporaryFolder {
   readonly path: string = mkdtempSync(join(tmpdir(), "kvorum-test-"));
 
   [Symbol.dispose](): void {
-    rmSync(this.path, { recursive: true, force: true });
+    rmSync(this.path, { recursive: true, force: true, maxRetries: 3 });
   }
 }
