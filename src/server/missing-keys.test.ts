@@ -12,14 +12,14 @@ function start() {
     return engine.revisionOf(db, key) !== 0;
   };
   const keys = new MissingKeys({ events: engine.changes, hasKey, shard: engine.shard });
-  const watch = (name: string): WatchedKey => {
+  const watch = (name: string, db: number = 0): WatchedKey => {
     const key = Buffer.from(name);
-    const watched = { db: 0, key, revision: engine.revisionOf(0, key) };
+    const watched = { db, key, revision: engine.revisionOf(db, key) };
     assert.equal(watched.revision, 0);
     keys.add(watched);
     return watched;
   };
-  return { client, engine, counts, watch };
+  return { client, engine, counts, keys, watch };
 }
 
 test("as in Redis, the removal of a key that had expired before WATCH is no change", () => {
@@ -58,4 +58,42 @@ test("a transaction with many SWAPDB commands looks up each watched key once", (
   const watched = watch("k");
   client.transaction(...Array.from({ length: 50 }, () => ["SWAPDB", 0, 1]));
   assert.deepEqual([counts.lookups, watched.revision], [1, 0]);
+});
+
+const areFailed = (...watches: WatchedKey[]): boolean[] => watches.map(({ revision }) => revision !== 0);
+
+test("a creation fails all watches of its key and no others, and the last watch removes the listener", () => {
+  const { client, engine, keys, watch } = start();
+  const watches = [watch("k"), watch("k"), watch("k"), watch("k", 1), watch("j")];
+  for (const _ of [1, 2]) keys.delete(watches[0]!);
+  client.run("SET", "k", 1);
+  assert.deepEqual(areFailed(...watches), [false, true, true, false, false]);
+  for (const watched of watches.slice(3)) keys.delete(watched);
+  assert.equal(engine.changes.hasListeners, false);
+  const later = watch("j");
+  client.run("SET", "j", 1);
+  assert.deepEqual(areFailed(later), [true]);
+});
+
+test("SWAPDB fails the watches of the keys that it creates in either database, and looks up no others", () => {
+  const { client, counts, watch } = start();
+  client.run("SET", "a", 1);
+  client.db = 1;
+  client.run("SET", "c", 1);
+  const watches = [watch("a", 1), watch("b", 0), watch("c", 0), watch("a", 2)];
+  client.run("SWAPDB", 0, 1);
+  assert.deepEqual([areFailed(...watches), counts.lookups], [[true, false, true, false], 3]);
+});
+
+test("a split fails the watches of the keys that it moves, and other databases stay with slot 0", () => {
+  const { engine, watch } = start();
+  // The slots of these keys are 3300, 7365 and 15495.
+  const watches = [watch("b"), watch("c"), watch("a"), watch("a", 1)];
+  engine.shard.update({ split: { ticket: 1, shard: 1, first: 8_192 } });
+  assert.deepEqual(areFailed(...watches), [false, false, true, false]);
+  engine.shard.update({ split: undefined, last: 8_191 });
+  engine.shard.update({ split: { ticket: 2, shard: 2, first: 4_096 } });
+  assert.deepEqual(areFailed(...watches), [false, true, true, false]);
+  engine.shard.update({ first: 1 });
+  assert.deepEqual(areFailed(...watches), [false, true, true, true]);
 });

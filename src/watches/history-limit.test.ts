@@ -103,12 +103,13 @@ test("a revision that exceeds the size limit is kept for a minute, unless maxmem
     const recent = new RecentRevisions();
     recent.sample(reader.revision, 0);
     recent.sample(reader.revision, 59_000);
-    const isDiscarded = (countedBytesMax: number): boolean =>
-      overdueChanges(reader, { ...bounds, countedBytesMax, recentAfter: recent.after }).some(
+    const isDiscarded = (countedBytesMax: number, isShortOfMemory = false): boolean =>
+      overdueChanges(reader, { ...bounds, countedBytesMax, isShortOfMemory, recentAfter: recent.after }).some(
         ({ revision }) => revision === reader.revision,
       );
     assert.equal(isDiscarded(bounds.bytesMax), false);
     assert.equal(isDiscarded(bounds.bytesMax / 2), true);
+    assert.equal(isDiscarded(bounds.bytesMax, true), true);
     recent.sample(reader.revision, 61_000);
     assert.equal(isDiscarded(bounds.bytesMax), true);
   }

@@ -109,6 +109,18 @@ for (const commands of [["SET k new"], ["MULTI", "SET k new", "EXEC"]])
     assert.deepEqual(client.received.slice(-2), ["invalidate,k", "UNDER_REPLICATED"]);
   });
 
+test("an invalidation follows the reply to a transaction that waits for a setting to be stored", async () => {
+  await using scene = await start("GET k");
+  await scene.client.pipeline(
+    "MULTI",
+    "SET k new",
+    "CONFIG SET maxmemory-policy allkeys-lru",
+    "EXEC",
+    "PING",
+  );
+  assert.deepEqual(scene.client.received.slice(3), ["OK,OK", "invalidate,k", "PONG"]);
+});
+
 test("an invalidation that overtakes the reply to a read is repeated after it", async () => {
   await using scene = await start("CONSISTENCY WRITE 3");
   const { cluster, node, client, writer, third } = scene;

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { ConnectionRoom } from "../../src/server/access/connection-room.ts";
+import { ClientMemory, type CountedClient } from "../../src/server/memory/client-memory.ts";
 import { Chance } from "../support/chance.ts";
 import { Conversation, late, local } from "../support/server/conversation.ts";
 import { testSize } from "../support/test-size.ts";
@@ -187,6 +188,32 @@ test("idle connections have their own limit, and take no memory from established
   assert.equal(server.clientsMax, 80);
 });
 
+test("the memory of an idle Redis client is exempt from maxmemory-clients, to the byte", () => {
+  const [settings, process] = [{ clientBytesMax: 1_000, memoryBytes: 0 }, { residentBytes: () => 0 }];
+  const memory = new ClientMemory({ settings, parts: { process }, stats: { evictedClients: 0 } });
+  const connect = (more: Pick<CountedClient, "state">): CountedClient => {
+    const client = { ...more, countedBytes: 0, isGone: false, destroy: () => memory.release(client) };
+    return client;
+  };
+  const idleBytes = limits.clientBytes + kib;
+  const [idle, redis, etcd] = [
+    connect({ state: { noEvict: false } }),
+    connect({ state: { noEvict: false } }),
+    connect({}),
+  ];
+  memory.count(idle, idleBytes);
+  for (const [client, bytes] of [
+    [redis, idleBytes + 1_000],
+    [etcd, 1_000],
+  ] as const) {
+    memory.count(client, bytes);
+    memory.release(client, 1);
+    assert.equal(memory.bytes, idleBytes + bytes - 1);
+    memory.count(client, bytes + 1);
+    assert.deepEqual([idle.countedBytes, client.countedBytes], [idleBytes, 0]);
+  }
+});
+
 test("a process without free memory accepts only as many connections as it has had", () => {
   let residentBytes = 90;
   const process = { residentBytes: () => residentBytes };
@@ -195,6 +222,12 @@ test("a process without free memory accepts only as many connections as it has h
   residentBytes = 99;
   assert.deepEqual([room.admits(2_001, 5_000), room.admits(2_000, 5_000)], [false, true]);
   assert.deepEqual([room.limit(5_000), room.limit(10)], [2_001, 10]);
-  residentBytes = 90;
+  residentBytes = 95;
   assert.equal(room.limit(5_000), 5_000);
+  assert.deepEqual(
+    [room.admits(9, 10), room.admits(10, 10), room.admits(5_000, 5_000)],
+    [true, false, false],
+  );
+  residentBytes = 96;
+  assert.equal(room.limit(5_000), 2_001);
 });

@@ -5,7 +5,7 @@ import { commands } from "../../src/protocol/commands/table.ts";
 import type { Unavailability } from "../../src/replica/contract.ts";
 import * as errors from "../../src/replica/errors.ts";
 import { ClusterRun } from "../support/replica/cluster-run.ts";
-import { memoryReplica, VirtualNode, voter } from "../support/server/virtual-node.ts";
+import { memoryReplica, type Send, VirtualNode, voter } from "../support/server/virtual-node.ts";
 import { until } from "../support/until.ts";
 import { VirtualTime } from "../support/virtual-time.ts";
 import { lowerLimits } from "../support/with-limits.ts";
@@ -184,9 +184,24 @@ test("the consistency can be chosen at a node that does not know its members yet
   using time = new VirtualTime();
   const replica = Object.assign(memoryReplica(time), { persistence: {}, unavailability: errors.loading });
   await using node = await VirtualNode.start(time, {}, replica);
-  const pipeline =
-    "READONLY; READWRITE; CONSISTENCY READ QUORUM R 3; CONSISTENCY WRITE 3; CONSISTENCY WRITE 999";
-  assert.deepEqual(await node.connect()(pipeline), ["OK", "OK", "OK", "OK", "-ERR"]);
+  const send = node.connect();
+  assert.deepEqual(await send("READONLY; READWRITE; CONSISTENCY READ QUORUM R 3"), ["OK", "OK", "OK"]);
+  assert.deepEqual(await acceptedQuorums(send), [0, 1, 2, 3, 15]);
+});
+
+async function acceptedQuorums(send: Send): Promise<number[]> {
+  const quorums = [-1, 0, 1, 2, 3, 15, 16];
+  const replies = await send(quorums.map((quorum) => `CONSISTENCY WRITE ${quorum}`).join("; "));
+  return quorums.filter((_, i) => replies[i] === "OK");
+}
+
+test("a member accepts the quorums from a majority to all voters, and a node without a cluster no READONLY", async () => {
+  await using cluster = new ClusterRun(["n1", "n2"], options);
+  const { member } = (await cluster.startNode("n1", { members: [voter("n1"), voter("n2")] })).durable;
+  await using node = await VirtualNode.start(cluster.time, {}, member);
+  assert.deepEqual(await acceptedQuorums(node.connect()), [0, 2]);
+  await using standalone = await VirtualNode.start(cluster.time);
+  assert.deepEqual(await standalone.connect()("READONLY"), ["-ERR"]);
 });
 
 for (const [state, changes, db] of [

@@ -163,3 +163,26 @@ test("a member that loses the leadership after WATCH still executes the transact
   assert.deepEqual(await first(`GET n; ${increment}; GET n`), ["null", "OK", "QUEUED", "1", "-MOVED"]);
   assert.deepEqual(await second(increment), ["OK", "QUEUED", "null"]);
 });
+
+test("EXEC waits for the log only after WATCH of a missing key, and fails if that wait does", async () => {
+  await using run = await start("follower");
+  const [existing, missing, broken] = [run.node.connect(), run.node.connect(), run.node.connect()];
+  await existing("SET k 1; WATCH k; MULTI; INCR k");
+  await missing("WATCH n; MULTI; INCR n");
+  await broken("WATCH n; MULTI; NOSUCH");
+  const { replica } = run.node.server;
+  const { barrier } = replica;
+  let barriers = 0;
+  replica.barrier = (_options, done) => {
+    barriers++;
+    run.cluster.time.after(300, () => done("TRYAGAIN later"));
+  };
+  assert.deepEqual([await existing("EXEC"), await broken("EXEC"), barriers], [["2"], ["-EXECABORT"], 0]);
+  const replies = await Promise.all([
+    missing("EXEC"),
+    sleep(run.cluster.time, 100).then(() => missing("GET n")),
+  ]);
+  assert.deepEqual([replies.flat(), barriers], [["-TRYAGAIN", "null"], 1]);
+  Object.assign(replica, { barrier });
+  assert.deepEqual(await missing(`SET n 5; ${increment}`), ["OK", "OK", "QUEUED", "6"]);
+});

@@ -6,6 +6,7 @@ import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { Conversation, local } from "../support/server/conversation.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
+import { lowerLimits } from "../support/with-limits.ts";
 
 /** WATCHKEYS: changes that are pushed to a client between its replies. */
 let node: LiveServer;
@@ -135,6 +136,28 @@ test("an idle watch reports its progress, and the last push says why it ends", a
     `>4\r\n$7\r\nchanges\r\n:1\r\n:${revision}\r\n*0\r\n` +
       `>3\r\n$11\r\nunwatchkeys\r\n:1\r\n$${end.length}\r\n${end}\r\n`,
   );
+});
+
+test("a watch reports no progress after a change, or while its client is behind", async () => {
+  using _ = lowerLimits({ outputHighWaterBytes: 1_000 });
+  const conversation = new Conversation(local, "calm");
+  await conversation.open(2);
+  const send = (client: number, ...words: string[]): void =>
+    conversation.take({ client, sends: encodeRequest(words) });
+  const notesAfter = (intervals: number): number => {
+    for (let i = 0; i < intervals; i++) conversation.take({ passesMs: limits.watchNoteMs });
+    conversation.take({ client: 0, does: "read again" });
+    return String(Buffer.concat(conversation.clients[0]!.replies.splice(0))).split("*0\r\n").length - 1;
+  };
+  send(0, "HELLO", "3");
+  send(0, "WATCHKEYS", "PREFIX", "k");
+  notesAfter(0);
+  assert.equal(notesAfter(3), 2);
+  send(1, "SET", "k", "1");
+  assert.equal(notesAfter(1), 0);
+  conversation.take({ client: 0, does: "stop reading" });
+  for (const _ of [1, 2]) send(1, "SET", "k", "x".repeat(2_000));
+  assert.equal(notesAfter(3), 0);
 });
 
 test("a refused watch starts the history, so the next one is accepted while writes continue", async () => {
