@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { itemOf } from "../../../test/support/engine/costly-transactions.ts";
 import { commandOf, EngineClient, newestClient, type Word } from "../../../test/support/engine/harness.ts";
+import { commandOf as commandOfArguments } from "../../protocol/commands/table.ts";
 import { finishDump } from "../../rdb/dump.ts";
 import { Output } from "../../rdb/output.ts";
 import { valueTypes } from "../../rdb/value.ts";
@@ -169,4 +171,28 @@ test("IFREV and expiry options of documents need engine version 10, and old log 
     if (line.startsWith("JSON")) assert.equal(neededBy(line.split(" ")), introducedIn.documentOptions, line);
   }
   assert.equal(neededBy("JSON.SET d $ 2 NX".split(" ")), introducedIn.jsonDocuments);
+});
+
+test("XADD needs engine version 11 exactly if IDMP or IDMPAUTO is one of its options", () => {
+  const needsIt = (rest: string) =>
+    neededBy(`XADD idmp ${rest}`.split(" ")) === introducedIn.idempotentEntries;
+  const others = ["NOMKSTREAM", "KEEPREF", "DELREF", "ACKED", "MAXLEN 5", "MINID = 5", "MAXLEN ~ 5 LIMIT 9"];
+  for (const options of ["", ...others, others.slice(-4, -2).join(" ")].map((each) => each && `${each} `)) {
+    for (const rest of ["IDMP p i * f v", "IDMPAUTO p * f v", "IDMP p i", "NOMKSTREAM IDMPAUTO p"])
+      assert.ok(needsIt(options + rest), options + rest);
+    for (const rest of ["* idmp p i v", "1-1 idmpauto p", "NOMKSTREAM IDMP p", "KEEPREF ACKED IDMPAUTO"])
+      assert.ok(!needsIt(options + rest), options + rest);
+  }
+  for (const rest of ["MAXLEN idmp p i", "MINID ~ idmpauto p", "LIMIT idmp p i"])
+    assert.ok(!needsIt(rest), rest);
+});
+
+test("a numbered command or a transaction needs the version of its newest command, and names the first such one", () => {
+  const lines = ["GET k", "XADD s IDMPAUTO p * f v", "XINSERT s 1 f v", "SET k v IFNE w"];
+  const item = itemOf(lines.map((line) => line.split(" ")));
+  const expected = { since: introducedIn.idempotentEntries, what: "xadd with these arguments" };
+  for (const words of [item.copiesOf(), `SESSION ID 1 1 1 ${lines[1]}`.split(" ")]) {
+    const args = encodeArguments(words.map((word) => Buffer.from(word)));
+    assert.deepEqual(newestWithin(commandOfArguments(args), args), expected);
+  }
 });

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
+import { argumentsOf, commandOf } from "../../../test/support/engine/harness.ts";
 import { commands } from "../../protocol/commands/table.ts";
 import { introducedIn } from "../version.ts";
 import { commandEvents, commandsById } from "./index.ts";
@@ -138,4 +139,23 @@ test("every KVORUM subcommand that writes is internal, so that no client can sen
     writes.filter(({ isInternal }) => !isInternal).map(({ name }) => name),
     [],
   );
+});
+
+test("a blocking command names the end to which its elements return, unless it loses none", () => {
+  for (const [line, target] of [
+    ["BLPOP q 0", "left"],
+    ["BRPOP q 0", "right"],
+    ["BLMPOP 0 2 right right LEFT COUNT 2", "left"],
+    ["BLMPOP 0 2 left left RIGHT", "right"],
+    ["BZPOPMAX q 0", "scores"],
+    ["BZMPOP 0 1 q MIN", "scores"],
+    ["BLMOVE q r LEFT LEFT 0", "nothing"],
+    ["BRPOPLPUSH q r 0", "nothing"],
+    ["XREAD STREAMS s 0", "nothing"],
+    ["XREADGROUP GROUP g c STREAMS s >", "nothing"],
+  ] as const) {
+    const words = line.split(" ");
+    const { returnsTo } = commandsById[commandOf(words).id]!;
+    assert.equal(typeof returnsTo === "function" ? returnsTo(argumentsOf(words)) : returnsTo, target, line);
+  }
 });

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { argumentsOf, commandOf, newestClient } from "../../../test/support/engine/harness.ts";
 import { testSize } from "../../../test/support/test-size.ts";
 import { ReplyError } from "../../protocol/reply.ts";
+import { signatureOf } from "../state/scripts/script-growth.ts";
 import { Growth } from "./growth.ts";
 import { requestGrowth } from "./write-memory.ts";
 
@@ -119,4 +120,69 @@ test("a consumer that keeps up with a long stream reserves little", () => {
     client.run(...line.split(" "));
   const words = deliveries(1)[0]!.split(" ");
   assert.ok(growth.add(commandOf(words), argumentsOf(words), 0) < 2_000);
+});
+
+const unknown = Number.POSITIVE_INFINITY;
+const unit = 100_000;
+const script = "EVAL s 1 key argument";
+const readGroup = (key: string): string => `XREADGROUP GROUP g c STREAMS ${key} >`;
+
+/** Pipelines, and the estimate of their last command in units. The strings a and b and the document d take one unit each. */
+const estimates: readonly (readonly [pipeline: string, units: number])[] = [
+  ["COPY a x", 1],
+  ["COPY missing x", 0],
+  ["COPY a x; COPY a y", 2],
+  ["COPY a x; COPY missing y", 1],
+  ["SET x UNIT; COPY x y", 2],
+  // A value that comes from other keys may have been converted to a larger type.
+  ["COPY a x; COPY x y", 4],
+  ["COPY a x; BITOP OR y x missing", 8],
+  ["BITOP OR x a b; COPY x y", 8],
+  ["COPY a x; COPY b y; BITOP OR z x y", 12],
+  ["COPY b y; COPY a x; BITOP NOT x missing; COPY x z", 8],
+  ["RENAME a x; COPY x y", 1],
+  ["RENAME a x; COPY b y", 2],
+  ["COPY a x; RENAME x y; COPY y z", 4],
+  ["RENAME stream x; COPY x y", unknown],
+  ["RENAME stream x; COPY a y", 1],
+  ["MOVE stream 1; SELECT 1; COPY stream y", unknown],
+  ["LMOVE list x LEFT LEFT; COPY x y", unknown],
+  ["LMOVE list x LEFT LEFT; COPY list y", 0],
+  // A script may write to any key, but only a second use of a key waits for it.
+  [`${script}; COPY key x`, unknown],
+  [`${script}; BITOP OR x s 1 argument`, 0],
+  [`${script}; COPY a x`, 1],
+  [`${script}; COPY a x; COPY a y`, unknown],
+  [`${script}; COPY a x; COPY x y`, unknown],
+  [`${script}; RENAME a x; COPY b y`, unknown],
+  [readGroup("stream"), 0],
+  [`RENAME stream x; ${readGroup("x")}`, unknown],
+  [`COPY a x; ${readGroup("x")}`, unknown],
+  [`COPY a x; ${readGroup("stream")}`, 4],
+  // Each byte of the document may be a value that grows by 40 bytes.
+  ["JSON.SET d $.* 1", 40],
+  ["COPY a x; JSON.SET d $.* 1", 80],
+  ["SET x UNIT; JSON.SET d $.* 1", 120],
+  ["COPY a d REPLACE; JSON.SET d $.* 1", 120],
+  ["COPY a d REPLACE; JSON.SET d $.* 1; COPY d y", 488],
+];
+
+test("an estimate includes what pending writes bring to the keys that it reads, until they are applied", () => {
+  const client = newestClient();
+  const { engine } = client;
+  const value = "v".repeat(unit);
+  client.run("MSET", "a", value, "b", value);
+  client.run("JSON.SET", "d", "$", `["${value}"]`);
+  client.run("XGROUP", "CREATE", "stream", "g", 0, "MKSTREAM");
+  const call = script.split(" ");
+  engine.scriptGrowth.record(signatureOf(engine.keyspaces[0], commandOf(call), argumentsOf(call), 0), 0);
+  const growth = new Growth(engine, engine.executor.table);
+  for (const [pipeline, units] of [...estimates, ...estimates]) {
+    let [db, bytes] = [0, 0];
+    for (const words of pipeline.split("; ").map((line) => line.replace("UNIT", value).split(" ")))
+      if (words[0] === "SELECT") db = Number(words[1]);
+      else bytes = growth.add(commandOf(words), argumentsOf(words), db);
+    assert.equal(Math.round(bytes / unit), units, pipeline);
+    growth.reset();
+  }
 });

@@ -54,3 +54,32 @@ test("an error that is discarded with the rest of its reply leaves no explanatio
   assert.match(reply, /^-[^\r]+\r\n$/);
   assert.doesNotMatch(reply, /xinsert/);
 });
+
+const xinsert = "redis.pcall('xinsert', 'key', '1-0', 'field', 'value')";
+const xadd = "redis.pcall('xadd', 'key', 'idmp', 'p', 'i', '*', 'field', 'value')";
+
+for (const [script, explanation] of [
+  [`return ${xinsert}`, "xinsert 11"],
+  [xinsert.replace("pcall", "call"), "xinsert 11"],
+  [`return ${xadd}`, "xadd with these arguments 11"],
+  [xinsert.replace("pcall", "acl_check_cmd"), "xinsert 11"],
+  [`local e = ${xinsert} redis.pcall('incrby', 'key', 'x') redis.call('ping') return e`, "xinsert 11"],
+  [`${xinsert} return redis.pcall('missing')`, undefined],
+  [`${xinsert} return redis.error_reply('ERR other')`, undefined],
+  ["return redis.pcall('xinsert', 'key')", undefined],
+  ["return redis.pcall('kvorum', 'track', 'key', 0)", undefined],
+  ["return redis.pcall('json.set', 'key', '$', '{', 'px', 5)", undefined],
+  ["return redis.pcall('xinfo')", undefined],
+  ["redis.acl_check_cmd('missing')", undefined],
+] as const)
+  test(`the error of ${script} has ${explanation ? "an" : "no"} explanation`, () => {
+    const reply = execute(heldClient(), 2, "EVAL", script, 0);
+    assert.match(reply, /^-ERR/);
+    assert.equal(/ \(([\w| ]+ \d+)\)\r\n$/.exec(reply)?.[1], explanation);
+  });
+
+test("an explanation does not pass to the next script", () => {
+  const client = heldClient();
+  execute(client, 2, "EVAL", xinsert, 0);
+  assert.equal(execute(client, 2, "EVAL", `return redis.error_reply('${unknown}')`, 0), `-${unknown}\r\n`);
+});

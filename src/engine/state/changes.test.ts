@@ -3,9 +3,10 @@ import { test } from "node:test";
 import { Chance } from "../../../test/support/chance.ts";
 import { execute, itemOf, type Words } from "../../../test/support/engine/costly-transactions.ts";
 import { dump } from "../../../test/support/engine/dump.ts";
-import { EngineClient } from "../../../test/support/engine/harness.ts";
+import { argumentsOf, commandOf, EngineClient } from "../../../test/support/engine/harness.ts";
 import { anyWrite } from "../../../test/support/engine/random-writes.ts";
 import { testSize } from "../../../test/support/test-size.ts";
+import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { engineVersionMax } from "../version.ts";
 import type { Change } from "./changes.ts";
 
@@ -107,4 +108,45 @@ test("a large transaction reports the same changes as small ones, in batches", (
     return received.map((change) => Object.values({ ...change, revision: 0 }).join());
   });
   assert.deepEqual(large, small);
+});
+
+test("a listener stays when another leaves, and gets no change from before it has joined", () => {
+  const { client, received, end } = member();
+  const { changes, executor } = client.engine;
+  const events = () => received.splice(0).map(({ db, key, event }) => `${db} ${event} ${key}`);
+  changes.listen(() => {})();
+  client.run("SET", "a", 1);
+  assert.deepEqual(events(), ["0 set a"]);
+  executor.transaction(new ReplyWriter(), (step) => {
+    step(commandOf(["DEL", "a"]), argumentsOf(["DEL", "a"]), 0);
+    end();
+  });
+  changes.replaced(1);
+  assert.equal(changes.hasListeners, false);
+  changes.listen((batch) => received.push(...batch));
+  client.run("SET", "b", 1);
+  assert.deepEqual(events(), ["0 set b"]);
+});
+
+test("a write reports each of its events, in the order of Redis", () => {
+  const { client, received } = member();
+  client.run("SET", "text", 1);
+  const payload = (client.reply("DUMP", "text") as Buffer).toString("latin1");
+  for (const [line, events] of [
+    ["SET k 1 EX 9", "set expire"],
+    ["MSETEX 1 k 1 EX 9", "expire set"],
+    ["RESTORE copy 0 PAYLOAD", "restore"],
+    ["HSETEX h FIELDS 1 f v", "hset"],
+    ["HSETEX h EX 9 FIELDS 1 g v", "hset hexpire"],
+    ["HSETEX h PXAT 1 FIELDS 1 g v", "hset hdel"],
+    ["XGROUP CREATE s g 0 MKSTREAM", "xgroup-create"],
+    ["XADD s 1 f v", "xadd"],
+    ["XREADGROUP GROUP g c STREAMS s >", "xreadgroup xgroup-createconsumer"],
+    ["SWAPDB 0 1", "swapdb swapdb"],
+    ["FLUSHALL", "flushdb"],
+  ]) {
+    received.length = 0;
+    client.run(...line!.split(" ").map((word) => Buffer.from(word === "PAYLOAD" ? payload : word, "latin1")));
+    assert.equal(received.map(({ event }) => event).join(" "), events, line);
+  }
 });

@@ -2,6 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { EngineClient } from "../../../test/support/engine/harness.ts";
 import { encoded, etcdEngine, etcdTxn } from "../../../test/support/etcd/engine-calls.ts";
+import { lowerLimits } from "../../../test/support/with-limits.ts";
+import { decode } from "../../etcd/messages/codec.ts";
 import { datasetDigest } from "../snapshot/redis-digest.ts";
 import { engineVersionMax, introducedIn } from "../version.ts";
 
@@ -119,4 +121,79 @@ test("LEASE LIST examines the expired keys or the keys of its leases, whichever 
     assert.ok(lookups.every(({ mock }) => mock.callCount() < 20));
     assert.equal(reply, removeExpired(client).run("LEASE", "LIST"));
   }
+});
+
+for (const others of [0, 20])
+  test(`the commands that list leases and their keys omit expired ones, with ${others} other expired keys`, () => {
+    const client = etcdEngine(engineVersionMax);
+    const ids = [60_000, 60_000, 10].map((ttlMs) => client.run("LEASE", "GRANT", ttlMs));
+    for (const key of "abcdef") client.run("LEASE", "SET", ids[0]!, key, 1);
+    for (const key of "gh") client.run("LEASE", "SET", ids[1]!, key, 1);
+    client.run("LEASE", "SET", ids[2]!, "i", 1);
+    for (const key of "ach") client.run("PEXPIRE", key, 10);
+    for (let i = 0; i < others; i++) client.run("SET", i, 1, "PX", 10);
+    client.run("MOVE", "h", 1);
+    client.now += 10;
+    const read = () => {
+      const timeToLive = encoded("LeaseTimeToLiveRequest", { ID: BigInt(ids[0]!), keys: true });
+      const etcd = (name: string, request: Buffer) => client.reply("ETCD", name, request) as Buffer;
+      const [, page] = client.reply("LEASE", "LIST") as [null, unknown[][]];
+      return [
+        page.map((fields) => `${fields[7]} keys: ${fields[9]}`),
+        client.run("LEASE", "KEYS", ids[0]!),
+        decode("LeaseTimeToLiveResponse", etcd("LEASETIMETOLIVE", timeToLive), 6).keys.join(),
+        decode("LeaseLeasesResponse", etcd("LEASES", Buffer.alloc(0)), 6).leases.map(({ ID }) => `${ID}`),
+      ];
+    };
+    const expected = [
+      ["4 keys: 0,b,0,d,0,e", "1 keys: 0,g"],
+      '["b", "d", "e", "f"]',
+      "b,d,e,f",
+      ids.slice(0, 2),
+    ];
+    assert.deepEqual(read(), expected);
+    removeExpired(client);
+    assert.deepEqual(read(), expected);
+  });
+
+test("counts omit the keys of expired leases in their own database, however many there are", () => {
+  for (const expiredPerTick of [1, 2, 3, 4, 5, 6, 7, 8, 9, 100]) {
+    using _limits = lowerLimits({ expiredPerTick });
+    const client = etcdEngine(engineVersionMax);
+    for (const [i, ttlMs] of [9, 10, 11].entries()) {
+      const id = client.run("LEASE", "GRANT", ttlMs);
+      for (const key of "ab") client.run("LEASE", "SET", id, key + i, 1);
+      client.run("MOVE", `b${i}`, 1);
+    }
+    client.run("SET", "b0", 1);
+    client.run("SET", "a", 1, "PX", 10);
+    client.now += 10;
+    const counts = [0, 1].flatMap((db) => {
+      client.db = db;
+      return [
+        client.run("DBSIZE"),
+        ...["a", "b"].map((prefix) => client.run("RANGE", "PREFIX", prefix, "COUNT")),
+      ];
+    });
+    assert.deepEqual(counts, ["2", "1", "1", "1", "0", "1"], `limit ${expiredPerTick}`);
+  }
+});
+
+test("the search for the keys of expired leases examines at most its limit of leases and keys", () => {
+  const client = etcdEngine(engineVersionMax);
+  for (const ttlMs of [1, 2, 3]) {
+    const id = client.run("LEASE", "GRANT", ttlMs);
+    for (const key of "ab") client.run("LEASE", "SET", id, key + ttlMs, 1);
+  }
+  const search = (db: number, afterMs: number, limit: number): string => {
+    const keys: string[] = [];
+    const examined = client.engine.leases.forEachDueKey(db, client.now + afterMs, limit, (key) =>
+      keys.push(String(key.copy())),
+    );
+    return [examined, ...keys].join(" ");
+  };
+  assert.deepEqual(
+    [search(0, 0, 9), search(0, 1, 9), search(0, 2, 9), search(0, 2, 5), search(0, 3, 2), search(1, 3, 9)],
+    ["0", "3 a1 b1", "6 a1 b1 a2 b2", "5 a1 b1 a2", "2", "0"],
+  );
 });

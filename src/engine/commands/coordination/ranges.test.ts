@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import { EngineClient } from "../../../../test/support/engine/harness.ts";
+import { lowerLimits } from "../../../../test/support/with-limits.ts";
 import { engineVersionMax } from "../../version.ts";
 
 let c: EngineClient;
@@ -104,4 +105,12 @@ test("LOCK LIST finds the queue entries among the leased keys of all databases",
     c.run("LOCK", "LIST", `\x01jobs/nightly/${Number(lease).toString(16)}`),
     `[nil, [["db", 1, "name", "jobs/nightly", "lease", ${lease}, "token", ${token}]]]`,
   );
+});
+
+test("RANGE returns a reply of the maximum size, and refuses a larger one", () => {
+  using _limits = lowerLimits({ listingBytesMax: 132 });
+  c.run("MSET", "a", "v".repeat(49), "b", "v".repeat(49));
+  assert.equal((c.reply("RANGE", "PREFIX", "") as Buffer[]).length, 4);
+  c.run("APPEND", "b", "v");
+  assert.match(c.run("RANGE", "PREFIX", ""), /^-TOO_LARGE RANGE would answer more than 132 bytes/);
 });

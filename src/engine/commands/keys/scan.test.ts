@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
-import { EngineClient } from "../../../../test/support/engine/harness.ts";
+import { EngineClient, newestClient } from "../../../../test/support/engine/harness.ts";
+import { lowerLimits } from "../../../../test/support/with-limits.ts";
 import { limits } from "../../../base/limits.ts";
 import { commandNamed } from "../../../protocol/commands/table.ts";
 import type { Reply } from "../../../protocol/reply.ts";
@@ -173,4 +174,27 @@ test("a pattern that costs too much on one key is refused", () => {
   const error = `-TOO_LARGE the pattern takes more than ${limits.globStepsMax} steps on one key`;
   assert.equal(c.run("SCAN", 0, "MATCH", pattern), error);
   assert.equal(c.run("KEYS", pattern), error);
+});
+
+test("a refused HSCAN or RANGE releases the buffer of its partial reply", (t) => {
+  using _limits = lowerLimits({
+    spareReplyBytesMax: 0,
+    listingBytesMax: 1_000,
+    globStepsMax: 100,
+    spareGlobSteps: 0,
+  });
+  const client = newestClient();
+  const match = `${"a".repeat(20)}b`;
+  client.run("HSET", "h", match, "v", "a".repeat(2_000), "costly");
+  client.run("SET", "k", "v".repeat(2_000));
+  const truncations = t.mock.method(ReplyWriter.prototype, "truncate").mock;
+  for (const words of [
+    ["HSCAN", "h", 0, "MATCH", `*${match}`],
+    ["RANGE", "PREFIX", ""],
+  ]) {
+    truncations.resetCalls();
+    assert.match(client.run(...words), /^-TOO_LARGE/);
+    const scratch = truncations.calls[0]!.this as ReplyWriter;
+    assert.deepEqual([scratch.length, scratch.buffer.length], [0, 0], `${words}`);
+  }
 });

@@ -16,7 +16,7 @@ import { commandOf } from "../../../protocol/commands/table.ts";
 import { keySlot } from "../../../protocol/key-slot.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { applyTransaction } from "../../executor/apply-transaction.ts";
-import { streamsMoving } from "../../executor/slot-check.ts";
+import { crossSlot, streamsMoving } from "../../executor/slot-check.ts";
 import { encodeTransaction } from "../../executor/transaction.ts";
 import { stateHash } from "../../snapshot/state-hash.ts";
 
@@ -332,6 +332,64 @@ test("the refusal of an XREAD that blocks again has its IDs, also if one of them
       error: streamsMoving + ids,
     });
   }
+});
+
+test("the refusal of a blocking command has IDs only for an XREAD of one shard whose IDs are complete", () => {
+  const parent = newestClient();
+  split(parent);
+  const longest = `${2n ** 64n - 1n}-${2n ** 64n - 1n}`;
+  for (const [line, error] of [
+    [`XREAD COUNT 1 BLOCK 0 STREAMS a ${longest}`, streamsMoving + longest],
+    [`XREAD BLOCK 0 STREAMS a 0${longest}`, movedError.slice(1)],
+    ["XREAD BLOCK 0 STREAMS a a 1-1 $", movedError.slice(1)],
+    ["XREAD BLOCK 0 STREAMS a 1", movedError.slice(1)],
+    ["XREADGROUP GROUP g c BLOCK 0 STREAMS a 1-1", movedError.slice(1)],
+    ["XREAD BLOCK 0 STREAMS a b 1-1 1-1", crossSlot],
+  ]) {
+    assert.deepEqual(parent.replies(...`KVORUM WAIT n1 0 ${line}`.split(" ")), []);
+    assert.deepEqual(parent.engine.waiters.call.takeOutcome(), { name: "refused", error }, line);
+  }
+});
+
+test("FREEZE undoes a held pop whose key was renamed into the moved slots of database 0", () => {
+  /** A key in the first slot that moves. */
+  const border = Array.from({ length: 20_000 }, (_, i) => `k${i}`).find(
+    (key) => keySlot(Buffer.from(key), 0, key.length) === 8192,
+  )!;
+  for (const [lines, isUndone] of [
+    [[`RENAME ${kept} ${border}`], true],
+    [[`RENAME ${kept} {${kept}}2`], false],
+    [[`RENAME ${kept} ${moved}`, `MOVE ${moved} 1`], false],
+    [[`DEL ${kept}`], false],
+  ] as const) {
+    const parent = newestClient();
+    parent.engine.waiters.presence.beginEntry(1);
+    const clients = new WaitingClients(parent.engine);
+    clients.call("a", ["BLPOP", kept, 0]);
+    for (const line of [`RPUSH ${kept} x y`, ...lines]) parent.run(...line.split(" "));
+    freeze(parent);
+    assert.match(clients.replies.get("a")!, isUndone ? /^-TRYAGAIN/ : /^waits/, lines.join());
+  }
+});
+
+test("elements are put back only by the shard that serves their key", () => {
+  const parent = newestClient();
+  const keys = [
+    [0, kept],
+    [0, moved],
+    [1, moved],
+  ] as const;
+  const tickets = keys.map(([db, key]) => Object.assign(parent, { db }).run("KVORUM", "TRACK", key, 0));
+  parent.db = 0;
+  const replies = [split(parent), parent].map((client) =>
+    keys.map(([db, key], i) =>
+      Object.assign(client, { db }).run("KVORUM", "RETURN", key, tickets[i]!, "LEFT", "1-0", "x"),
+    ),
+  );
+  assert.deepEqual(replies, [
+    ["-MOVED 3300 parent:1", "1", "-MOVED 0 parent:1"],
+    ["1", movedError, "1"],
+  ]);
 });
 
 test("FREEZE undoes the held commands that use moved keys", () => {

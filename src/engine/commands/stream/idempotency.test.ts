@@ -122,3 +122,24 @@ test("an expired ID that is used again before its removal is replaced", () => {
   for (let i = 0; i < 3; i++) client.run("XADD", "s", "*", "f", "v");
   assert.equal(add(client, "p", "9"), id);
 });
+
+test("only an added entry has the event xadd, and XCFGSET and XIDMPRECORD need a stream", () => {
+  const client = newestClient();
+  const events: string[] = [];
+  client.engine.changes.listen((changes) => events.push(...changes.map(({ event }) => event)));
+  const id = `"${client.now}-0"`;
+  for (const [line, reply, reported] of [
+    ["XCFGSET s IDMP-MAXSIZE 5", "-ERR no such key", ""],
+    ["XIDMPRECORD s p i 1", "-ERR no such key", ""],
+    ["XINSERT s 1 f v", "-ERR no such key", ""],
+    ["XADD s IDMP p i * f v", id, "xadd"],
+    ["XADD s MAXLEN 0 IDMP p i * f v", id, "xidmprecord"],
+    ["XINSERT s 1 f v", "1", "xadd"],
+    ["XINSERT s 1 f v", "0", ""],
+    ["XIDMPRECORD s p j 1", "OK", "xidmprecord"],
+    ["XCFGSET s IDMP-MAXSIZE 5", "OK", "xcfgset"],
+    ["XADD s MAXLEN 3 IDMP p i * f v", id.replace("-0", "-1"), "xadd"],
+    ["XADD s MAXLEN 3 IDMPAUTO p * f v", id.replace("-0", "-2"), "xadd xtrim"],
+  ] as const)
+    assert.deepEqual([client.run(...line.split(" ")), events.splice(0).join(" ")], [reply, reported], line);
+});

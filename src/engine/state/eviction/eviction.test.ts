@@ -1,10 +1,22 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { EngineClient } from "../../../../test/support/engine/harness.ts";
+import {
+  argumentsOf,
+  commandOf,
+  EngineClient,
+  newestClient,
+} from "../../../../test/support/engine/harness.ts";
 import { loadedCopy } from "../../../../test/support/engine/snapshot-chunks.ts";
 import { etcdEngine, etcdPut, etcdTxn } from "../../../../test/support/etcd/engine-calls.ts";
+import { lowerLimits } from "../../../../test/support/with-limits.ts";
+import { ReplyWriter } from "../../../protocol/reply-writer.ts";
+import { SnapshotImage } from "../../snapshot/image.ts";
 import { stateHash } from "../../snapshot/state-hash.ts";
-import { introducedIn } from "../../version.ts";
+import { Span } from "../../storage/trees/item.ts";
+import { engineVersionMax, introducedIn } from "../../version.ts";
+import { RowKey } from "../tables/row-key.ts";
+import { tables as tableIds } from "../tables/tables.ts";
+import type { Victims } from "./eviction.ts";
 import { noEviction, policyNames } from "./policy.ts";
 
 /** Evicts until no evictable key is left. Returns how often keys were chosen. */
@@ -110,4 +122,123 @@ test("keys that an older release may have stored for etcd clients stay, if a mem
   restarted.engine.eviction.servesEtcd = () => false;
   evictAll(restarted, "allkeys-lru");
   assert.deepEqual(keysOf(restarted), []);
+});
+
+/** The keys that `choose` returns, as "database key". */
+function namesOf(victims: readonly Victims[]): string[] {
+  return victims.flatMap(({ db, keys }) => keys.map((key) => `${db} ${key}`)).sort();
+}
+
+test("the coldest keys of all databases are chosen until they free enough, except those in flight", () => {
+  const c = newestClient();
+  const { eviction } = c.engine;
+  eviction.setPolicy("volatile-ttl");
+  for (let i = 0; i < 8; i++) {
+    c.db = i % 2;
+    c.run("SET", `k${i >> 1}`, "v".repeat(1_000), "EX", 100 + i);
+  }
+  const first = eviction.choose(2_500, 100);
+  assert.deepEqual(namesOf(first), ["0 k0", "0 k1", "1 k0"]);
+  const [{ bytes }] = eviction.choose(1, 100) as [Victims];
+  assert.ok(bytes > 1_000 && bytes < 1_100, `${bytes} bytes`);
+  assert.deepEqual(
+    first.map((each) => [each.db, each.bytes]),
+    [
+      [0, 2 * bytes],
+      [1, bytes],
+    ],
+  );
+  assert.deepEqual(namesOf(eviction.choose(2_500, 2)), ["0 k0", "1 k0"]);
+  const pending = new Set(first.flatMap(({ ids }) => ids));
+  const second = eviction.choose(1_000_000, 100, pending);
+  assert.deepEqual(namesOf(second), ["0 k2", "0 k3", "1 k1", "1 k2", "1 k3"]);
+  for (const id of second.flatMap(({ ids }) => ids)) pending.add(id);
+  assert.deepEqual([eviction.choose(1, 100, pending), eviction.isExhausted], [[], false]);
+});
+
+test("sampling grows with the number of victims, and ends when it has seen every key", (t) => {
+  const c = newestClient();
+  const { eviction, keyspaces } = c.engine;
+  eviction.setPolicy("allkeys-lru");
+  const rated = t.mock.method(eviction.accesses, "coldness").mock;
+  const rounds = t.mock.method(keyspaces[0]!.store, "sample").mock;
+  c.run("MSET", "a", 1, "b", 1);
+  eviction.choose(1_000_000, 100);
+  assert.ok(rounds.callCount() < 20, `${rounds.callCount()} rounds`);
+  c.run("MSET", ...Array.from({ length: 2_000 }, (_, i) => i >> 1));
+  for (const [keys, least] of [
+    [1, 32],
+    [20, 200],
+  ] as const) {
+    rated.resetCalls();
+    assert.equal(namesOf(eviction.choose(1_000_000, keys)).length, keys);
+    assert.ok(rated.callCount() >= least && rated.callCount() < least + 8, `${rated.callCount()} samples`);
+  }
+});
+
+function addLargeHash(c: EngineClient, key: string): void {
+  c.run("HSET", key, ...Array.from({ length: 200 }, (_, i) => (i % 2 === 0 ? i : "v".repeat(2_000))));
+}
+
+test("the nodes of deleted collections are freed in batches, in all databases, and not by compaction during a write", () => {
+  using _limits = lowerLimits({ nodesFreedPerTick: 4, elementsAtOnce: 10, elementsPerSlice: 10 });
+  for (const step of ["collectGarbage", "compact"] as const) {
+    const c = newestClient();
+    const { eviction, executor } = c.engine;
+    for (const db of [0, 3]) {
+      c.db = db;
+      addLargeHash(c, "h");
+    }
+    c.run("RPUSH", "list", ...Array(1_000).fill("element".repeat(10)));
+    c.transaction(["DEL", "h"], ["SWAPDB", 0, 3], ["DEL", "h"]);
+    executor.transaction(new ReplyWriter(), () => assert.equal(eviction.compact(), false));
+    const words = ["LREM", "list", 0, "other"];
+    const slice = executor.execute(commandOf(words), argumentsOf(words), 0, new ReplyWriter())!;
+    assert.deepEqual([slice(), eviction.compact()], [false, false]);
+    while (!slice());
+    let steps = 0;
+    while (eviction[step]()) assert.ok(++steps < 1_000);
+    assert.ok(steps > 2 && !eviction.hasGarbage, `${steps} steps`);
+  }
+});
+
+test("memory that only a snapshot retains is loose, except in the etcd database", () => {
+  const retained = [1, 15].map((db) => {
+    const c = newestClient();
+    const { eviction } = c.engine;
+    c.run("ETCD", "DATABASE", 15);
+    c.db = db;
+    addLargeHash(c, "h");
+    const image = new SnapshotImage(c.engine);
+    const before = eviction.looseBytes - image.residentBytes;
+    c.run("DEL", "h");
+    while (eviction.collectGarbage());
+    const bytes = eviction.looseBytes - image.residentBytes - before;
+    image.close();
+    return Math.round(bytes / 200_000);
+  });
+  assert.deepEqual(retained, [1, 0]);
+});
+
+test("when memory is tight, compaction releases the sparse pages of the system tables and of the history", () => {
+  const { eviction, history, tables } = etcdEngine(engineVersionMax).engine;
+  while (eviction.compact());
+  const { removals } = history.of(0);
+  const text = new Span().set(Buffer.alloc(4_000), 0, 4_000);
+  const keyOf = (i: number): Span => new Span().set(Buffer.from(String(1_000 + i).padEnd(4_000)), 0, 4_000);
+  const numbers = Array.from({ length: 400 }, (_, i) => i + 1);
+  for (const i of numbers) {
+    tables.set(tableIds.heldReplies, new RowKey().number(i), text);
+    removals.add(keyOf(i), i, 0);
+  }
+  for (const i of numbers.filter((each) => each % 8 > 0)) {
+    tables.delete(tableIds.heldReplies, new RowKey().number(i));
+    removals.delete(keyOf(i), i);
+  }
+  while (eviction.compact());
+  const before = [tables, removals].map(({ residentBytes }) => residentBytes);
+  eviction.isTight = true;
+  while (eviction.compact());
+  for (const [i, { residentBytes }] of [tables, removals].entries())
+    assert.ok(residentBytes < before[i]! - 500_000, `${residentBytes} of ${before[i]} bytes`);
 });

@@ -5,17 +5,18 @@ import { loadedCopy } from "../../../../test/support/engine/snapshot-chunks.ts";
 import { WaitingClients } from "../../../../test/support/engine/waiting-clients.ts";
 import { firstSeed } from "../../../../test/support/seed.ts";
 import { testSize } from "../../../../test/support/test-size.ts";
+import { lowerLimits } from "../../../../test/support/with-limits.ts";
 import { limits } from "../../../base/limits.ts";
 import { stateHash } from "../../snapshot/state-hash.ts";
 import { Span } from "../../storage/trees/item.ts";
-import { engineVersionMax } from "../../version.ts";
+import { engineVersionMax, introducedIn } from "../../version.ts";
 import { tables } from "../tables/tables.ts";
 import { placeOf } from "./place.ts";
 
-function start() {
+function start(version: number = engineVersionMax) {
   const clients = new WaitingClients();
   const { engine } = clients.engine;
-  engine.raiseVersion(engineVersionMax);
+  engine.raiseVersion(version);
   engine.waiters.presence.beginEntry(1);
   const run = (line: string) => clients.engine.run(...line.split(" "));
   /** Blocks a client whose reply will be held, and returns the function that disconnects it. */
@@ -62,6 +63,16 @@ for (const [lines, left] of [
   [["RENAME q r", "DEL r q"], "[]"],
   [["RENAME q r", "DEL q r"], "[]"],
   [["MOVE q 1", "FLUSHALL"], "[]"],
+  [["LTRIM q 0 -1"], '["a", "b"]'],
+  [["LTRIM q 5 5"], '["a"]'],
+  [["LTRIM q 0 -5"], '["a"]'],
+  [["LTRIM q -1 -2"], "[]"],
+  [["LTRIM other 1 0", "LREM other 0 a", "DEL other", "RENAME q q"], '["a", "b"]'],
+  [["RPUSH q a", "LREM q 2 a"], '["b"]'],
+  [["RPUSH q a", "LREM q -2 a"], '["b"]'],
+  [["SWAPDB 1 2", "EVAL redis.call('select',1)redis.call('flushdb') 0"], '["a", "b"]'],
+  [["SWAPDB 1 0", "SWAPDB 2 1", "SWAPDB 2 0"], '["a", "b"]'],
+  [["KVORUM SCRIPTTIME 1", "EVAL redis.call('del','q')while(1)do\tend 0"], '["a", "b"]'],
 ] as const)
   test(`after ${lines.join(", ")}, putting an element back leaves ${left}`, () => {
     const { run, block } = start();
@@ -135,10 +146,23 @@ for (const [before, after, left] of [
 
 test("a ticket is refused for an invalid fallback", () => {
   const { engine, run } = start();
-  for (const fallback of ["\0q", "\0q soon", "\x7fq 0", "\0q 0 0"])
+  for (const fallback of ["\0q", "\0q soon", "\x10q 0", "\0q 0 0"])
     assert.match(run(`KVORUM TRACK r 0 ${fallback}`), /ERR syntax/);
   assert.equal(engine.returns.isTracking, false);
 });
+
+for (const [fallback, found] of [
+  ["\x0fq 0", "1"],
+  [" 0", "0"],
+  ["\x0fq 1", "0"],
+] as const)
+  test(`with the fallback ${JSON.stringify(fallback)}, a return to a deleted key replies ${found}`, () => {
+    const { engine, run } = start();
+    const ticket = run(`KVORUM TRACK r 0 ${fallback}`);
+    run("DEL r");
+    assert.deepEqual([run(`KVORUM RETURN r ${ticket} LEFT 1-0 a`), run("DBSIZE")], [found, "0"]);
+    assert.equal(engine.revisionOf(15, Buffer.from("q")) > 0, found === "1");
+  });
 
 test("a snapshot contains where a key has moved, and what was removed from it", () => {
   const { engine, run, block } = start();
@@ -172,7 +196,13 @@ for (const [push, remove, left] of [
 
 for (const [lines, left] of [
   [["ZREMRANGEBYSCORE q -inf 5"], '["a"]'],
+  [["ZREMRANGEBYSCORE q -INFINITY inf"], "[]"],
+  [["ZREMRANGEBYSCORE q (-inf +inf"], '["a"]'],
+  [["ZREMRANGEBYRANK q 0 -10"], '["a", "b"]'],
   [["ZREMRANGEBYLEX q - +"], "[]"],
+  [["ZREM q b c a"], "[]"],
+  [["ZREM q b c"], '["a"]'],
+  [["ZADD q 5 a"], '["b", "a"]'],
   [["ZADD q 5 a", "ZREM q a", "ZREM q b"], "[]"],
 ] as const)
   test(`after ${lines.join(", ")}, putting a member back leaves ${left}`, () => {
@@ -286,4 +316,189 @@ test("a pop that only this member tracks causes no write to the replicated table
   engine.context.isUndoable = true;
   engine.returns.deleted(0, key);
   assert.deepEqual([engine.returns.isTracking, engine.tables.undo()], [false, false]);
+});
+
+const ends = ["LEFT", "RIGHT"];
+
+for (const target of ["q", "to"])
+  test(`undoing BLMOVE q ${target} removes the moved element, and no equal one`, () => {
+    for (const move of ends.flatMap((from) => ends.map((to) => `BLMOVE q ${target} ${from} ${to} 0`))) {
+      const [late, early] = [start(), start()];
+      const leave = late.block(move);
+      const [sourcePush, targetPush] = move
+        .split(" ", 5)
+        .slice(3)
+        .map((end) => `${end[0]}PUSH`);
+      for (const { run } of [late, early]) {
+        for (const line of ["RPUSH to a b a", "RPUSH q a c d a"]) run(line);
+        if (target === "to" || sourcePush !== targetPush) run(`${targetPush} ${target} x y`);
+      }
+      leave();
+      for (const read of ["LRANGE q 0 -1", "LRANGE to 0 -1"])
+        assert.equal(late.run(read), early.run(read), move);
+    }
+  });
+
+test("BLMOVE is undone only if its element is within a limited distance of the destination's end", () => {
+  using _limits = lowerLimits({ movedElementDepthMax: 3 });
+  for (const end of ends)
+    for (const [later, lengths] of [
+      ["x y", "1 2"],
+      ["x y z", "0 4"],
+    ]) {
+      const { run, block } = start();
+      const leave = block(`BLMOVE q to LEFT ${end} 0`);
+      for (const line of ["RPUSH q a", `${end[0]}PUSH to ${later}`]) run(line);
+      leave();
+      assert.equal(`${run("LLEN q")} ${run("LLEN to")}`, lengths);
+    }
+});
+
+for (const [wait, push, events] of [
+  ["BLPOP q 0", "RPUSH q a b", "lpush q"],
+  ["BRPOP q 0", "RPUSH q a b", "rpush q"],
+  ["BLMOVE q to LEFT RIGHT 0", "RPUSH q a b", "lpush q, lrem to, del to"],
+  ["BRPOPLPUSH q to 0", "RPUSH q a b", "rpush q, lrem to, del to"],
+  ["BZPOPMIN q 0", "ZADD q 1 a 2 b", "zadd q"],
+  ["BLPOP q 0", "EVAL redis.call('rpush','q','a')redis.call('expire','q',9) 0", "lpush q, expire q"],
+  ["BLPOP q 0", "EVAL redis.call('rpush','q','a','b')redis.call('expire','q',9) 0", "lpush q"],
+] as const)
+  test(`undoing ${wait} after ${push} reports ${events}`, () => {
+    const { engine, run, block } = start();
+    const leave = block(wait);
+    run(push);
+    const found: string[] = [];
+    engine.changes.listen((changes) => found.push(...changes.map(({ event, key }) => `${event} ${key}`)));
+    leave();
+    assert.equal(found.join(", "), events);
+  });
+
+test("KVORUM RETURN reports the push to its end of the list, or ZADD", () => {
+  const { engine, run } = start();
+  const found: string[] = [];
+  engine.changes.listen((changes) => found.push(...changes.map(({ event }) => event)));
+  for (const [i, elements] of ["LEFT 1-0 a", "RIGHT 1-0 a", "SCORES -inf a"].entries())
+    run(`KVORUM RETURN ${i} ${run(`KVORUM TRACK ${i} 0`)} ${elements}`);
+  assert.deepEqual(found, ["lpush", "rpush", "zadd"]);
+});
+
+test("elements are not put back into a key of another type", () => {
+  for (const [wait, push, other] of [
+    ["BLPOP q 0", "RPUSH q a", "q"],
+    ["BZPOPMIN q 0", "ZADD q 1 a", "q"],
+    ["BLMOVE q to LEFT LEFT 0", "RPUSH q a", "q"],
+    ["BLMOVE q to LEFT LEFT 0", "RPUSH q a", "to"],
+  ] as const) {
+    const { run, block } = start();
+    const leave = block(wait);
+    for (const line of [push, ...(other === "to" ? ["DEL to"] : []), `SADD ${other} a`]) run(line);
+    const keys = run("KEYS *");
+    leave();
+    assert.deepEqual([run("KEYS *"), run(`SMEMBERS ${other}`)], [keys, '["a"]'], wait);
+  }
+});
+
+for (const wait of ["BLPOP q 0", "BRPOP q 0", "BLMOVE q to LEFT LEFT 0", "BRPOPLPUSH q to 0"])
+  test(`an element that was popped after that of ${wait} returns behind it`, () => {
+    const { engine, run, block } = start();
+    const [leave, end] = [block(wait), wait.startsWith("BL") ? "LEFT" : "RIGHT"];
+    run("RPUSH q a b c");
+    const popped = `${engine.revision + 1}-0 ${JSON.parse(run(`${end[0]}POP q`))}`;
+    leave();
+    run(`KVORUM RETURN q ${run("KVORUM TRACK q 0")} ${end} ${popped}`);
+    assert.equal(run("LRANGE q 0 -1"), '["a", "b", "c"]');
+  });
+
+test("the order is remembered for a limited number of elements, and of equal ones", () => {
+  /** Returns the elements of `first`, and then x, which was popped after them. */
+  const positionAfter = (first: readonly string[]): string => {
+    const { run } = start();
+    const ticket = run("KVORUM TRACK q 0");
+    for (const [i, element] of first.entries()) run(`KVORUM RETURN q ${ticket} LEFT 1-${i} ${element}`);
+    run(`KVORUM RETURN q ${ticket} LEFT 1-99 x`);
+    return run("LPOS q x");
+  };
+  assert.deepEqual(
+    [32, 33].map((count) => positionAfter(Array(count).fill("a"))),
+    ["32", "32"],
+  );
+  using _limits = lowerLimits({ returnedElementsMax: 3 });
+  assert.deepEqual([[..."abc"], [..."abcd"]].map(positionAfter), ["3", "3"]);
+  const { engine, run, block } = start();
+  const rows = engine.tables.count;
+  const leave = block("BLMPOP 0 1 q LEFT COUNT 5");
+  run("RPUSH q a b c d e");
+  leave();
+  assert.deepEqual([run("LLEN q"), engine.tables.count - rows], ["5", 3]);
+});
+
+test("a ticket schedules its own expiry, which ends the tracking of its key", () => {
+  const { engine, run } = start();
+  const ticket = run("KVORUM TRACK q 0");
+  const end = engine.waiters.earliest;
+  assert.ok(end > engine.now + limits.returnRecordMs && end <= engine.now + 2 * limits.returnRecordMs);
+  engine.advance(end - 1, 10);
+  assert.ok(engine.returns.hasTicket(Number(ticket)) && engine.returns.isTracking);
+  engine.advance(end, 10);
+  assert.deepEqual([engine.returns.isTracking, engine.tables.count], [false, 0]);
+  assert.equal(run(`KVORUM RETURN q ${ticket} LEFT 1-0 a`), "nil");
+});
+
+test("the pops that only this member tracks follow the same commands, and a snapshot ends them", () => {
+  const { engine, run } = start();
+  const { localSources } = engine.returns;
+  localSources.add(1, { place: "\0q", deadline: 0 });
+  for (const line of [
+    "RPUSH q b",
+    "EVAL redis.call('rename','q','r')redis.call('pexpire','r',50) 0",
+    "KVORUM SCRIPTTIME 1",
+    "EVAL redis.call('del','q','r')while(1)do\tend 0",
+    "LREM r 0 a",
+    "SWAPDB 0 1",
+  ])
+    run(line);
+  const { place, deadline, fallback, removals } = localSources.targetOf("\0q", 1)!;
+  assert.deepEqual(
+    [place, deadline - engine.now, fallback, removals.map(({ element }) => element)],
+    ["\x01r", 50, { place: "\x01q", deadline: 0 }, ["a"]],
+  );
+  engine.reset();
+  assert.equal(engine.returns.isTracking, false);
+});
+
+test("the expiry of a later collection drops popped elements only in engine version 11", () => {
+  const left = [introducedIn.heldReplies, introducedIn.guardedReturns, introducedIn.fallbackReturns].map(
+    (version) => {
+      const { engine, run, block } = start(version);
+      const leave = block("BLPOP q 0");
+      for (const line of ["RPUSH other o", "PEXPIRE other 5", "RPUSH q a", "RENAMENX other q"]) run(line);
+      engine.advance(engine.now + 10, 10);
+      leave();
+      return run("LRANGE q 0 -1");
+    },
+  );
+  assert.deepEqual(left, ['["a"]', "[]", '["a"]']);
+});
+
+test("elements of one command that belong around an earlier return are inserted on both of its sides", () => {
+  for (const end of ends)
+    for (const elements of ["1-0 a 1-2 c", "1-2 c 1-0 a"]) {
+      const { run } = start();
+      const ticket = run("KVORUM TRACK q 0");
+      for (const each of ["1-1 b", elements]) run(`KVORUM RETURN q ${ticket} ${end} ${each}`);
+      assert.equal(run(`${end[0]}POP q 3`), '["a", "b", "c"]');
+    }
+});
+
+test("a ticket can be ended once, and frees its rows", () => {
+  const { engine, run } = start();
+  const [ticket, other] = ["q", "r"].map((key) => run(`KVORUM TRACK ${key} 0`));
+  for (const _ of [1, 2]) assert.equal(run(`KVORUM RETURN q ${ticket}`), "OK");
+  assert.deepEqual(
+    [engine.revision, engine.returns.tracks("\0q"), engine.returns.tracks("\0r")],
+    [3, false, true],
+  );
+  assert.equal(run(`KVORUM RETURN q ${ticket} LEFT 1-0 a`), "nil");
+  run(`KVORUM RETURN r ${other}`);
+  assert.equal(engine.tables.count, 0);
 });

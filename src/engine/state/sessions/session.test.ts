@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EngineClient } from "../../../../test/support/engine/harness.ts";
+import { lowerLimits } from "../../../../test/support/with-limits.ts";
 import { limits } from "../../../base/limits.ts";
 import { commandOf } from "../../../protocol/commands/table.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
@@ -266,4 +267,14 @@ test("a node's batches are applied strictly in order, each once, and keep its se
   assert.equal(sessions.admit(id, 3), "apply");
   client.engine.advance(client.now + 99 + 100, 0);
   assert.equal(sessions.admit(id, 4), "unknown");
+});
+
+test("a numbered write whose reply exceeds every output limit is applied, and overflows its client's writer", () => {
+  using _limits = lowerLimits({ outputBytesMax: 100_000 });
+  const { client, id } = opened();
+  client.run("SET", "k", "v".repeat(200_000));
+  const args = encodeArguments(`SESSION ID ${id} 1 1 GETDEL k`.split(" ").map((word) => Buffer.from(word)));
+  const out = new ReplyWriter();
+  client.engine.executor.execute(commandOf(args), args, 0, out);
+  assert.deepEqual([out.overflowed, out.length, client.run("EXISTS", "k")], [true, 0, "0"]);
 });
