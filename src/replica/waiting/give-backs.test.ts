@@ -492,6 +492,22 @@ for (const version of [introducedIn.heldReplies, engineVersionMax])
       assert.deepEqual([run("LRANGE q 0 -1"), engine.returns.isTracking], [elements, false]);
     });
 
+test("the pops of several links return in order, and all their tickets end", () => {
+  const { engine, clients, run, finish } = start([]);
+  for (const session of [run("KVORUM LINK OPEN 60000"), run("KVORUM LINK OPEN 60000")])
+    clients.call(session, `SEEN 0 1 SESSION ID ${session} 2 2 BLPOP q 0`.split(" "));
+  run("RPUSH q a b c");
+  finish();
+  assert.deepEqual([run("LRANGE q 0 -1"), engine.returns.isTracking], ['["a", "b", "c"]', false]);
+});
+
+test("a member does not try again to put back a held reply that the engine could not", () => {
+  const { engine, clients, run, submitted } = start([]);
+  clients.call("held", ["BLPOP", "q", 0]);
+  for (const line of ["RPUSH q a", "SET q text", `KVORUM UNBLOCK GONE ${clients.idOf("held")}`]) run(line);
+  assert.deepEqual([submitted, engine.waiters.count], [[], 0]);
+});
+
 test("nothing is put back for a command that has timed out, or that loses no element", () => {
   const { clients, run, submitted } = start(["BLPOP q 0", "BLMOVE r s LEFT LEFT 0"]);
   run(`KVORUM UNBLOCK TIMEOUT ${clients.idOf("BLPOP q 0")}`);

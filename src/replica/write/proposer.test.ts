@@ -35,6 +35,8 @@ class Node {
   peerVersion = 7;
   commitIndex = 1;
   peerMatch = 1;
+  /** How often the proposer has asked to run again. */
+  turns = 0;
   readonly awaited: string[] = [];
   propose: (kind: EntryKind, payload: Buffer) => LogIndex | Refusal = () => 1;
 
@@ -73,7 +75,7 @@ class Node {
       condition: { isLoading: false },
       quorums: { isOutOfReach: () => false },
       leaderEntries: { prepareAppend() {} },
-      host: { turnSoon() {}, endTurn() {}, readersOf: () => 0 },
+      host: { turnSoon: () => void this.turns++, endTurn() {}, readersOf: () => 0 },
     });
   }
 
@@ -514,6 +516,26 @@ test("a follower forwards a write at once, and collects later ones until it is a
   node.resume();
   assert.deepEqual(node.numbers, [1, 2]);
   assert.equal(second.writes, 2);
+});
+
+test("only the first acknowledgment of a batch, by a reply or an append, makes the proposer run again", () => {
+  const node = Node.withSession();
+  const [first, second] = [node.batch(), node.batch()];
+  const turnsAfter = (event: () => void): number => {
+    node.turns = 0;
+    event();
+    return node.turns;
+  };
+  node.offer(first);
+  assert.deepEqual(
+    [2, 1, 1].map((sequence) => turnsAfter(() => node.replyFrom("n2", sequence))),
+    [0, 1, 0],
+  );
+  node.offer(second);
+  assert.deepEqual(
+    [first, second, second].map((batch) => turnsAfter(() => node.replicated(batch))),
+    [0, 1, 0],
+  );
 });
 
 test("a follower does not hold back a large batch, or wait for a slow commit", () => {
