@@ -123,13 +123,14 @@ async function test(jobs: readonly Job[]): Promise<void> {
     }
   });
 
-  for (const [id, files] of search.survivors)
-    console.log(`survived ${descriptions.get(id)}\n  executed by ${abbreviate([...files]) || "no test"}`);
   const omitted = jobs.flatMap(({ files }) => files).filter((file) => !search.finishedFiles.has(file));
   const isIncomplete = search.survivors.size > 0 && omitted.length > 0;
+  const survived = isIncomplete ? "survived so far" : "survived";
+  for (const [id, files] of search.survivors)
+    console.log(`${survived} ${descriptions.get(id)}\n  executed by ${abbreviate([...files]) || "no test"}`);
   if (isIncomplete) console.log(`stopped before ${abbreviate(omitted)}\n  Raise --minutes to run these too.`);
   console.log(
-    `${counts.caught} caught, ${search.survivors.size} survived${isIncomplete ? " so far" : ""}, ` +
+    `${counts.caught} caught, ${search.survivors.size} ${survived}, ` +
       `${counts.timeout} timed out, in ${Math.round(performance.now() / 1_000)} s`,
   );
 }
