@@ -2,10 +2,12 @@ import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { once } from "node:events";
 import net from "node:net";
 import { after, before, test } from "node:test";
+import { Peer, request } from "../rest/calls.ts";
 import { Front } from "../support/etcd/front.ts";
 import { GrpcClient } from "../support/etcd/grpc.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { converse } from "../support/server-harness.ts";
+import { until } from "../support/until.ts";
 import { lowerLimits } from "../support/with-limits.ts";
 
 /** The behaviour of the port itself: passwords, limits, the gateway and shutdown. */
@@ -197,4 +199,26 @@ test("a stopping node cancels watches, so that their clients resume elsewhere", 
   const stopped = stopping[Symbol.asyncDispose]();
   await rejects(watch.next(), { code: 14, message: "etcdserver: server stopped" });
   await stopped;
+});
+
+test("a closing gateway ends its watches, and answers one more request on an idle connection", async () => {
+  using _ = lowerLimits({ drainIdleMs: 60_000, shutdownMsMax: 60_000 });
+  const closing = await Front.start();
+  const [idle, watcher] = [await Peer.open(closing.port), await Peer.open(closing.port)];
+  const put = request("/v3/kv/put", JSON.stringify({ key: btoa("k") }));
+  idle.socket.write(put);
+  watcher.socket.write(request("/v3/watch", JSON.stringify({ create_request: { key: btoa("other") } })));
+  await until(() => idle.text.endsWith("}") && watcher.text.includes("created"), 1);
+  const closed = closing[Symbol.asyncDispose]();
+  await until(() => watcher.text.endsWith("\r\n0\r\n\r\n"), 1);
+  watcher.socket.end();
+  idle.text = "";
+  idle.socket.write(put + put);
+  await until(() => idle.text.endsWith("}"), 1);
+  match(idle.text, /^connection: close/im);
+  await closed;
+  equal(
+    closing.redis.server.replica.store.revisionOf(0, Buffer.from("k")),
+    Number(/"revision":"(\d+)"/.exec(idle.text)![1]),
+  );
 });

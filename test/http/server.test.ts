@@ -24,7 +24,7 @@ async function start() {
   await server.listen("127.0.0.1", 1);
   await http.listen({ host: "127.0.0.1", port: 2 }, undefined);
   return {
-    ...{ time, http },
+    ...{ time, http, server },
     open: (host = 1) => new MemoryHttp(net, 2, { remoteAddress: `127.0.0.${host}:1` }),
     async [Symbol.asyncDispose]() {
       await http.close();
@@ -92,6 +92,19 @@ test("a drain times out blocking commands, completes their requests, and refuses
   assert.match(await response, /^200 \{"replies":\[null,[^,]*0[^,]*,null,[^,]*1[^,]*\]\}$/);
   assert.match(await execute(node.open(), ["INCR", "k"]), /^503 .*nothing was executed/);
   assert.equal(await node.open().call("GET /healthz"), "200 ok\n");
+});
+
+test("a drain asks only once to end a blocking command, however long that takes", async (t) => {
+  await using node = await start();
+  const { waiting } = node.server.replica;
+  const unblock = waiting.unblock.bind(waiting);
+  const { mock } = t.mock.method(waiting, "unblock", (...args: Parameters<typeof unblock>) => {
+    node.time.after(100, () => unblock(...args));
+  });
+  const response = execute(node.open(), ["BLPOP", "list", "0"]);
+  await passWithHttp(node.time);
+  await node.http.drain();
+  assert.deepEqual([await response, mock.callCount()], ['200 {"replies":[null]}', 1]);
 });
 
 test("the metrics report the readings and the certificates in seconds, and omit unknown disk space", async () => {

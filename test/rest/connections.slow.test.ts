@@ -31,6 +31,7 @@ async function start(
   const memory = new MemoryNet(time);
   /** The options of the open ports. */
   const ports = new Set<ListenOptions>();
+  const drained: number[] = [];
   /** The server's side of each connection. While it is `stalled`, its client does not read. */
   const accepted: { handler: StreamHandler; stalled: boolean; text: string }[] = [];
   const accept = (options: ListenOptions, stream: Stream): StreamHandler => {
@@ -53,7 +54,11 @@ async function start(
       ports.add(options);
       const port = options.port || restPort;
       await memory.listen({ ...options, port, accept: (stream) => accept(options, stream) });
-      return { port, close: async () => void ports.delete(options) };
+      return {
+        port,
+        drain: async () => void drained.push(port),
+        close: async () => void ports.delete(options),
+      };
     },
   };
   const server = makeServer({ replica, clock: time, net }, settings);
@@ -61,7 +66,7 @@ async function start(
   await server.listen("127.0.0.1", redisPort);
   await rest.listen({ host: "127.0.0.1", port: 0 });
   return {
-    ...{ server, rest, accepted },
+    ...{ server, rest, accepted, drained },
     restPorts: () => [...ports].filter(({ port }) => port !== redisPort),
     open: (port = restPort) => new MemoryHttp(memory, port),
     exists: (key: string) => replica.store.revisionOf(0, Buffer.from(key)) > 0,
@@ -170,6 +175,7 @@ test("a suspended port reopens with the same number after loading, unless it clo
     await node.rest.resume();
     assert.deepEqual(numbers(), [0]);
     await node.rest.suspend();
+    assert.deepEqual(node.drained, [restPort]);
     node.setLoading(closesAfterMs !== 5);
     const resumed = node.rest.resume();
     await sleep(time, closesAfterMs ?? 2_000);
@@ -240,6 +246,18 @@ test("only an idle subscription gets comments, and proxies may not buffer it", a
   assert.doesNotMatch(long!, /x-accel-buffering|:\n\n/);
   await node.rest.close();
   assert.match(node.accepted[1]!.text, /\r\n0\r\n\r\n$/);
+});
+
+test("an aborted subscription has no regular end, and a closed port serves no late connection", async () => {
+  using time = new VirtualTime();
+  await using node = await start(time);
+  const subscriber = node.open().send("POST /subscribe/news");
+  await passWithHttp(time);
+  for (const { stream } of node.server.clients.values()) stream.destroy();
+  await until(() => subscriber.isClosed, 1);
+  assert.doesNotMatch(node.accepted[0]!.text, /\r\n0\r\n\r\n$/);
+  await node.rest.close();
+  assert.equal(await node.open().call("POST /incr/k"), "closed");
 });
 
 test("an error has its status in both formats", async () => {

@@ -510,6 +510,8 @@ for (const hasPeers of [true, false])
       summaries().reverse(),
     );
     assert.equal(logged.length, 2);
+    Object.assign(machine.replica.status, { isMissingEntries: true });
+    assert.equal(summaries()[0], "log entries are lost");
     monitor.close();
     machine.waits.length = 0;
     machine.replica.appliedIndex = 2;

@@ -30,16 +30,20 @@ async function start(t: TestContext, free: number = acceptedMax(openFilesMax)) {
   t.after(() => ports.closeAll());
   /** Opens a port that greets each connection with "served", and reports it with the given idleness. */
   const listen = async (options: Partial<ListenOptions> = {}, idleness?: Idleness) => {
+    const input: string[] = [];
     const listener = await ports.listen({
       ...{ host: "127.0.0.1", port: 0, keepAliveMs: 0, ...options },
       accept(stream) {
         stream.write(Buffer.from("served"));
-        return { received: () => true, drained() {}, ended: () => stream.end(), closed() {}, idleness };
+        const received = (buffer: Buffer, length: number): boolean =>
+          input.push(buffer.toString("latin1", 0, length)) > 0;
+        return { received, drained() {}, ended: () => stream.end(), closed() {}, idleness };
       },
     });
     const [host, port] = ["127.0.0.1", listener.port];
     return {
       listener,
+      input,
       plain: () => new Client(net.connect(port, host)),
       secure: () => new Client(tls.connect({ host, port, ca: certificate, servername: "localhost" })),
     };
@@ -157,6 +161,7 @@ test("a TLS port counts a connection as opening until it is served, and a drain 
   late.socket.write("plaintext");
   assert.equal(await late.greeting, "served");
   await until(() => isDrained, 1);
+  assert.deepEqual(port.input, ["plaintext", "plaintext"]);
 });
 
 for (const [plain, expected] of [
@@ -165,7 +170,7 @@ for (const [plain, expected] of [
 ] as const)
   test(`a client that sends nothing to a TLS port is ${expected} after the timeout, with plain ${plain}`, async (t) => {
     const port = await (await start(t))(withTls({ plain, handshakeMsMax: 1 }));
-    assert.equal(await port.plain().greeting, expected);
+    assert.deepEqual([await port.plain().greeting, port.input], [expected, []]);
   });
 
 test("a port whose TLS is disabled serves at once, and tells the servers that connections are arriving", async (t) => {
