@@ -70,17 +70,20 @@ test("background work releases the free slots of records, trees and the ordered 
   for (const [name, wordsOf] of Object.entries(fills)) {
     const client = newestClient();
     const keyspace = client.engine.keyspaces[0]!;
+    const maintain = (): void => {
+      for (let steps = 0; keyspace.maintain(); steps++) assert.ok(steps < 1_000, name);
+    };
     const ids = Array.from({ length: 300 }, (_, i) => String(i).padEnd(name.includes("index") ? 16_000 : 0));
     for (const id of ids) client.run(...wordsOf(id));
     if (name === "the ordered index") keyspace.orderKeys();
-    while (keyspace.maintain());
+    maintain();
     assert.notEqual(keyspace.order?.isComplete, false);
     client.run("DEL", ...ids.filter((_, i) => i % 8 > 0));
     while (client.engine.eviction.collectGarbage());
     assert.ok(keyspace.gapBytes > (name.includes("index") ? 8e6 : 4e6), `${name}: ${keyspace.gapBytes}`);
     assert.ok(keyspace.gapBytes < keyspace.residentBytes);
     client.engine.eviction.isTight = true;
-    while (keyspace.maintain());
+    maintain();
     assert.ok(keyspace.gapBytes < (name.includes("index") ? 2.1e6 : 1.05e6), `${name}: ${keyspace.gapBytes}`);
     client.engine.advance(client.now + 100_000, 1_000);
     assert.equal(keyspace.records, name.includes("hashes") || name === "trees" ? 0 : 38, name);

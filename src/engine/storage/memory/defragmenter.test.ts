@@ -35,6 +35,11 @@ test("a step moves up to 4 records or 16 KiB, and a tick does up to 16 steps or 
   }
 });
 
+test("no page is emptied while little memory is wasted", () => {
+  const { defragmenter } = fragmented(16_384, [1]);
+  assert.deepEqual([defragmenter.step(), defragmenter.step(), defragmenter.tick()], [0, 0, false]);
+});
+
 test("the search for a sparse page checks all pages, 4 per step, and stops if there is none", () => {
   const dense = Array.from({ length: 10 }, () => 64);
   const { pages, log, defragmenter } = fragmented(16_384, [...dense, 1, 1]);
@@ -65,6 +70,6 @@ test("a page that is released and reused while it is being emptied keeps its new
   defragmenter.step();
   arena.free(pages[0]![0]!);
   assert.equal(occupy(arena, 64) >>> 17, 1);
-  while (defragmenter.tick());
+  for (const _ of [1, 2]) defragmenter.tick();
   assert.deepEqual(log.moved, pages[1]);
 });

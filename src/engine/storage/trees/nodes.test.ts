@@ -107,6 +107,14 @@ test("one pass empties the sparse pages, and a step ends after 64 KiB, also with
   }
 });
 
+test("a step visits about 1,000 nodes that need not move, and the next one continues after them", () => {
+  const forest = new Forest().addSets([2_100], 1_016);
+  forest.compactAll();
+  forest.cursors.length = 0;
+  forest.addLeaves(128, (i) => i % 64 === 0).compactAll();
+  assert.deepEqual(forest.cursors, [0, 0, 0, 1, 2]);
+});
+
 /** The conditions under which no node may move. Each function starts one, and returns a function that ends it. */
 const pauses: Readonly<Record<string, (forest: Forest) => () => void>> = {
   "a transaction": ({ context }) => {
@@ -205,7 +213,7 @@ function withFreeSlots(free: number): Forest {
 }
 
 test("a move is postponed while 4 MiB and 1/32 of the memory are free, and its gain does not count as data", () => {
-  assert.ok(withFreeSlots(271).shorten(0, 14_336));
+  assert.ok(withFreeSlots(271).shorten(0, 14_336) && !withFreeSlots(272).shorten(0, 14_336));
   const endings: Readonly<Record<string, (forest: Forest, handle: number) => unknown>> = {
     released: ({ nodes }, handle) => nodes.release(handle),
     undone: ({ nodes }) => nodes.undo(),
@@ -215,11 +223,11 @@ test("a move is postponed while 4 MiB and 1/32 of the memory are free, and its g
   for (const [name, end] of Object.entries(endings)) {
     const forest = withFreeSlots(273);
     forest.context.isUndoable = name === "undone";
-    const handle = forest.nodes.allocate(slot);
-    assert.ok(!forest.nodes.isOversized(forest.resize(handle, 15_360)));
+    const handle = forest.nodes.allocate(1_024);
+    assert.ok(!forest.nodes.isOversized(forest.resize(handle, 960)));
     assert.equal(forest.nodes.looseBytes, 0);
-    assert.ok(!forest.nodes.isOversized(forest.resize(handle, 14_336)));
-    assert.equal(forest.nodes.looseBytes, 2_040);
+    assert.ok(!forest.nodes.isOversized(forest.resize(handle, 800)));
+    assert.equal(forest.nodes.looseBytes, 224);
     end(forest, handle);
     assert.equal(forest.nodes.looseBytes, 0, name);
   }
