@@ -122,7 +122,7 @@ test("a listener stays when another leaves, and gets no change from before it ha
     end();
   });
   changes.replaced(1);
-  assert.equal(changes.hasListeners, false);
+  assert.deepEqual([changes.hasListeners, new EngineClient().engine.changes.hasListeners], [false, false]);
   changes.listen((batch) => received.push(...batch));
   client.run("SET", "b", 1);
   assert.deepEqual(events(), ["0 set b"]);

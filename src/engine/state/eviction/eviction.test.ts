@@ -220,6 +220,23 @@ test("memory that only a snapshot retains is loose, except in the etcd database"
   assert.deepEqual(retained, [1, 0]);
 });
 
+test("old values that a snapshot retains are loose until it ends", () => {
+  const c = newestClient();
+  const { eviction } = c.engine;
+  const write = () =>
+    c.run("MSET", ...Array.from({ length: 20 }, (_, i) => (i % 2 ? "v".repeat(30_000) : i)));
+  write();
+  const before = eviction.looseBytes;
+  const image = new SnapshotImage(c.engine);
+  write();
+  const retained = eviction.looseBytes - before;
+  image.close();
+  assert.deepEqual(
+    [Math.round(retained / 300_000), Math.round((eviction.looseBytes - before) / 300_000)],
+    [1, 0],
+  );
+});
+
 test("when memory is tight, compaction releases the sparse pages of the system tables and of the history", () => {
   const { eviction, history, tables } = etcdEngine(engineVersionMax).engine;
   while (eviction.compact());

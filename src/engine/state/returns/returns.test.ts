@@ -12,6 +12,7 @@ import { Span } from "../../storage/trees/item.ts";
 import { engineVersionMax, introducedIn } from "../../version.ts";
 import { tables } from "../tables/tables.ts";
 import { placeOf } from "./place.ts";
+import { elementId } from "./returned-elements.ts";
 
 function start(version: number = engineVersionMax) {
   const clients = new WaitingClients();
@@ -330,7 +331,7 @@ for (const target of ["q", "to"])
         .slice(3)
         .map((end) => `${end[0]}PUSH`);
       for (const { run } of [late, early]) {
-        for (const line of ["RPUSH to a b a", "RPUSH q a c d a"]) run(line);
+        for (const line of ["RPUSH to a b a", "RPUSH q a b a b"]) run(line);
         if (target === "to" || sourcePush !== targetPush) run(`${targetPush} ${target} x y`);
       }
       leave();
@@ -423,13 +424,21 @@ test("the order is remembered for a limited number of elements, and of equal one
     ["32", "32"],
   );
   using _limits = lowerLimits({ returnedElementsMax: 3 });
-  assert.deepEqual([[..."abc"], [..."abcd"]].map(positionAfter), ["3", "3"]);
-  const { engine, run, block } = start();
-  const rows = engine.tables.count;
-  const leave = block("BLMPOP 0 1 q LEFT COUNT 5");
-  run("RPUSH q a b c d e");
-  leave();
-  assert.deepEqual([run("LLEN q"), engine.tables.count - rows], ["5", 3]);
+  assert.deepEqual([[..."abc"], [..."abcd"], [..."aaaa"]].map(positionAfter), ["3", "3", "3"]);
+  for (const [elements, rows, copies] of [
+    ["a b c d e", 3, 1],
+    ["a a a a a", 1, 3],
+  ] as const) {
+    const { engine, run, block } = start();
+    const leaves = [block("BLMPOP 0 1 q LEFT COUNT 4"), block("BLPOP r 0")];
+    for (const line of [`RPUSH q ${elements}`, ...(rows === 3 ? ["RPUSH r f"] : [])]) run(line);
+    for (const leave of leaves) leave();
+    const id = elementId(engine.keyspaces[0]!, "\0q", new Span().set(Buffer.from("a"), 0, 1));
+    assert.deepEqual(
+      [run("LLEN q"), engine.tables.count, engine.returns.elements.find(id).length],
+      ["5", rows, copies],
+    );
+  }
 });
 
 test("a ticket schedules its own expiry, which ends the tracking of its key", () => {

@@ -231,6 +231,14 @@ test("beyond 64 ranges, a pop joins the last one and gives it its expiry time, i
   assert.deepEqual([deadlines(), ranges().at(-1)], [[163, 165, 165], "64+3"]);
 });
 
+test("a pop does not revive an expired range, even beyond the limit of ranges", () => {
+  const { sources, add, setTime } = start();
+  for (let pop = 1; pop <= 64; pop++) add(pop, 65 - pop);
+  setTime(1);
+  add(65, 9);
+  assert.deepEqual([sources.targetOf(q, 64), sources.targetOf(q, 65)?.deadline], [undefined, 9]);
+});
+
 test("the pops that follow a key are dropped if their record would exceed 256 KiB", () => {
   for (const [setsFallback, length, isKept] of [
     [true, 131_072 - 100 - q.length, true],
