@@ -46,12 +46,8 @@ export class MemoryNet implements Net, Dialer {
         destroy: close,
       };
     };
-    const accept = this.#listeners.get(port);
-    if (accept === undefined) isOpen = false;
-    clock.nextTurn(() =>
-      accept ? handler.connected() : handler.closed(new Error(`port ${port} is closed`)),
-    );
-    const server = accept?.({ ...streamTo(() => handler), ...peer }) as StreamHandler;
+    clock.nextTurn(() => handler.connected());
+    const server: StreamHandler = this.#listeners.get(port)!({ ...streamTo(() => handler), ...peer });
     return streamTo(() => server);
   }
 }
