@@ -92,6 +92,13 @@ test("a worker whose handler always gets OOM does not start the whole backlog", 
   assert.deepEqual([await run.call("GET sent"), await run.jobs.size()], ["50", 0]);
 });
 
+test("a worker does not pause while jobs succeed between the refused ones", async () => {
+  await using run = await fullStore(...Array.from({ length: 22 }, (_, i) => i % 2));
+  run.startWorker(({ payload }) => payload === 0 && write(run), { onInterrupted: () => {} });
+  await run.pass(500);
+  assert.equal(run.attempts.length, 22);
+});
+
 test("a handler's OOM uses no attempt if there is space again at once, and is not repeated in a loop", async () => {
   await using run = await VirtualJobs.start("always", "once");
   const calls = (name: string): number => run.attempts.filter((text) => text.startsWith(name)).length;

@@ -44,6 +44,13 @@ test("an interruption is reported once per kind, and one of a third of takeOver 
       assert.deepEqual([run.errors.splice(0).join(), member.resumedMs > 0], [reported, defers]);
     }
   }
+  for (const endMs of [149, 150]) {
+    const times = [0, endMs];
+    run.coordinator.monotonicMs = () => times.shift()!;
+    const member = memberOf(run);
+    await member.retry(async (continuesAfter) => continuesAfter(new KvClientError("TIMEOUT", "")));
+    assert.equal(member.resumedMs === endMs, endMs === 150);
+  }
 });
 
 test("an interruption lasts until all of its requests have ended", async () => {
@@ -105,9 +112,12 @@ test("an overdue entry is returned to the group, unless the application may have
 test("a loop polls less often while that is denied, and keeps an entry that arrives while a poll fails", async () => {
   await using run = await VirtualJobs.start();
   const late: Fault = (send) => run.jobs.add("a").then(() => run.pass(10).then(() => outage(send)));
-  run.faults.XPENDING = [noGroup, denied, (send) => send(), late];
-  const { value } = await new Consumer(run.coordinator, "jobs", "g", {}).tasks().next();
+  run.faults.XPENDING = [noGroup, denied, async () => true, late];
+  const tasks = new Consumer(run.coordinator, "jobs", "g", {}).tasks();
+  const { value } = await tasks.next();
   assert.deepEqual([value!.fields, run.timesOf("XPENDING")], [{ payload: '"a"' }, [0, 50, 5_050, 6_050]]);
+  await Promise.all([tasks.next(), run.jobs.add("b")]);
+  assert.deepEqual(run.timesOf("release"), [6_050], "the failed poll may have claimed entries");
 });
 
 test("the wait of a job doubles each time that it is refused again, until the probe is refused too", async () => {
@@ -141,6 +151,7 @@ test("the wait of a job doubles each time that it is refused again, until the pr
 
 test("the probe decides whether the store has caused a handler's error, and is repeated only after a timeout", async () => {
   await using run = await VirtualJobs.start();
+  await run.call("XADD dead * job 1-1");
   const timeout = new KvClientError("TIMEOUT", "");
   const circular = new Error("");
   circular.cause = circular;
@@ -155,6 +166,7 @@ test("the probe decides whether the store has caused a handler's error, and is r
     const found = await refusedJobsOf(run).causeOf(error);
     assert.deepEqual([found?.code, run.requests.splice(0).length], [cause, probes]);
   }
+  assert.doesNotMatch(String(await run.call("INFO errorstats")), /WRONGTYPE/);
 });
 
 test("maintenance continues where it has stopped, and repeats a rejected request only if it may succeed", async () => {

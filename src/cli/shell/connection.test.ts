@@ -157,6 +157,7 @@ test("after a lost connection, only a read outside a transaction is repeated", a
     ["PING", "GET lost", "OK", 2, /^connected to \S+ again$/],
     ["PING", "INCR lost", "CLOSED", 1, /^$/],
     ["PING", "WATCH lost", "CLOSED", 1, /^WATCH is lost[^;]*$/],
+    ["WATCH n", "INCR lost", "CLOSED", 1, /^WATCH is lost[^;]*$/],
     ["WATCH n", "GET lost", "OK", 2, /^WATCH is lost[^;]*;connected[^;]*$/],
     ["WATCH n; MULTI", "GET lost", "CLOSED", 1, /^the transaction is lost[^;]*$/],
     ["MULTI", "WATCH lost", "CLOSED", 1, /^the transaction is lost[^;]*$/],
