@@ -74,8 +74,9 @@ function draw(): Mutant[] {
   const selected = all.filter(
     (mutant) => filters.length === 0 || filters.some((one) => matches(mutant, one)),
   );
-  console.log(`drew ${Math.min(options.count, selected.length)} of ${selected.length} mutants`);
-  return selected.slice(0, options.count);
+  const drawn = selected.filter(({ id }, i) => i < options.count || filters.includes(id));
+  console.log(`drew ${drawn.length} of ${selected.length} mutants`);
+  return drawn;
 }
 
 /** Returns the quick tests, and then the slow ones from the cheapest, so that the time limit omits few files. */
