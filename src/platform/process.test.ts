@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
+import { syncBuiltinESMExports } from "node:module";
 import { test } from "node:test";
+import v8 from "node:v8";
 import { until } from "../../test/support/until.ts";
 import { systemClock } from "./clock.ts";
 import { type LoopWatch, systemProcess } from "./process.ts";
@@ -73,4 +75,26 @@ test("a collection returns the pages of a large heap to the system", () => {
   const args = ["--max-semi-space-size=1", "--input-type=module", "--eval", program];
   const freedBytes = Number(execFileSync(process.execPath, args));
   assert.ok(freedBytes > 80 * 2 ** 20, `${freedBytes} bytes`);
+});
+
+test("the costly collection runs only once the heap has shrunk by 16 MiB from its peak", async (t) => {
+  const { gc } = globalThis;
+  let [heapMiB, costly] = [0, 0];
+  t.mock.method(v8, "getHeapStatistics", () => ({ total_heap_size: heapMiB * 2 ** 20 }));
+  syncBuiltinESMExports();
+  Object.assign(globalThis, { gc: (options: unknown) => (costly += Number(typeof options === "object")) });
+  t.after(() => {
+    Object.assign(globalThis, { gc });
+    t.mock.restoreAll();
+    syncBuiltinESMExports();
+  });
+  // A second instance of the module has its own peak, and uses this `gc`.
+  const own: typeof import("./process.ts") = await import(new URL("process.js?own", import.meta.url).href);
+  const counts = [100, 85, 84, 84, 69].map((size) => {
+    heapMiB = size;
+    own.systemProcess.heap!.allocatedBytes();
+    own.systemProcess.heap!.collect();
+    return costly;
+  });
+  assert.deepEqual(counts, [0, 0, 1, 1, 1]);
 });

@@ -1,8 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { HttpServer } from "../../src/http/http-server.ts";
+import { metricsOf } from "../../src/http/metrics.ts";
 import { Observer } from "../../src/http/observer.ts";
+import { isSplitting } from "../../src/http/shard-observer.ts";
 import { encodeMemberMetadata } from "../../src/peers/member-metadata.ts";
+import type { ServerContext } from "../../src/server/context.ts";
 import { ClusterRun } from "../support/replica/cluster-run.ts";
 import { makeServer } from "../support/server/make-server.ts";
 import { MemoryHttp, passWithHttp } from "../support/server/memory-http.ts";
@@ -79,6 +82,18 @@ test("connections that arrive together each close another one, and a closing por
   }
 });
 
+test("a drain times out blocking commands, completes their requests, and refuses new ones", async () => {
+  await using node = await start();
+  const block = ["BLPOP", "list", "0"];
+  const response = execute(node.open(), block, ["WAIT", "5", "0"], block, ["INCR", "k"]);
+  await passWithHttp(node.time);
+  await node.http.drain();
+  assert.ok(node.time.monotonicMs() < 1_000);
+  assert.match(await response, /^200 \{"replies":\[null,[^,]*0[^,]*,null,[^,]*1[^,]*\]\}$/);
+  assert.match(await execute(node.open(), ["INCR", "k"]), /^503 .*nothing was executed/);
+  assert.equal(await node.open().call("GET /healthz"), "200 ok\n");
+});
+
 test("a drain asks only once to end a blocking command, however long that takes", async (t) => {
   await using node = await start();
   const { waiting } = node.server.replica;
@@ -90,6 +105,43 @@ test("a drain asks only once to end a blocking command, however long that takes"
   await passWithHttp(node.time);
   await node.http.drain();
   assert.deepEqual([await response, mock.callCount()], ['200 {"replies":[null]}', 1]);
+});
+
+test("the metrics report the readings and the certificates in seconds, and omit unknown disk space", async () => {
+  await using cluster = await ClusterRun.start(["n1"]);
+  await using node = await VirtualNode.start(cluster.time, {}, cluster.nodes.get("n1")!.durable.replica);
+  const pattern =
+    /^kvorum_(cpu_delay|clock_offset|certificate_|disk_(delay|available|needed)|read_lease_held).*/gm;
+  const metrics = () =>
+    metricsOf(node.server).match(pattern)!.join("\n").replaceAll("kvorum_", "").split("\n");
+  assert.deepEqual(metrics(), [
+    "cpu_delay_seconds 0",
+    "read_lease_held 0",
+    "clock_offset_seconds 0",
+    "disk_delay_seconds 0",
+  ]);
+  const diskSpace = { availableBytes: 7, neededBytes: 8 };
+  const inUse = [6_000, 5_000].map((warningAtMs) => ({ warningAtMs }));
+  Object.assign(node.server.parts, {
+    health: {
+      readings: { cpuDelayMs: 100, diskDelayMs: 200, clockOffsetMs: -3_000, diskSpace },
+      alarmsOf: () => [],
+      isConnected: () => true,
+    },
+    tls: { expiry: () => ({ ca: { atMs: 9_000, inUse } }) },
+  });
+  assert.deepEqual(metrics(), [
+    "cpu_delay_seconds 0.1",
+    "read_lease_held 0",
+    'certificate_expiry_time_seconds{file="ca"} 9',
+    'certificate_warning_time_seconds{file="ca"} 5',
+    "clock_offset_seconds -3",
+    "disk_available_bytes 7",
+    "disk_needed_bytes 8",
+    "disk_delay_seconds 0.2",
+  ]);
+  diskSpace.availableBytes = Number.POSITIVE_INFINITY;
+  assert.doesNotMatch(metrics().join(), /bytes/);
 });
 
 const addresses = { client: "127.0.0.1:1", peer: "127.0.0.1:2" };
@@ -110,4 +162,18 @@ test("the overview marks a member that is registered but has never started", asy
     members.map(({ isAwaited }) => isAwaited),
     [false, true],
   );
+});
+
+test("a shard is splitting from its first learner until the slots have moved", () => {
+  const about = encodeMemberMetadata({ ...addresses, incarnation: "0".repeat(16), split: 1 });
+  for (const [ownership, members, expected] of [
+    [{}, [voter("n1")], false],
+    [{}, [voter("n1"), { about }], true],
+    [{ split: {} }, [], true],
+    [{ parent: {} }, [], true],
+    [{ split: {}, exporting: {} }, [], false],
+  ] as const) {
+    const replica = { store: { shard: { ownership } }, status: { configuration: { members } } };
+    assert.equal(isSplitting({ replica } as unknown as ServerContext), expected);
+  }
 });

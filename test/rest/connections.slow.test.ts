@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
 import { RestServer } from "../../src/http/rest/server.ts";
 import { sleep } from "../../src/platform/clock.ts";
-import type { ListenOptions, Net } from "../../src/platform/net/net.ts";
+import type { ListenOptions, Net, Stream, StreamHandler } from "../../src/platform/net/net.ts";
 import type { Replica } from "../../src/replica/contract.ts";
 import { loading } from "../../src/replica/errors.ts";
 import type { ServerSettings } from "../../src/settings/settings.ts";
@@ -16,7 +16,7 @@ import { until } from "../support/until.ts";
 import { VirtualTime } from "../support/virtual-time.ts";
 import { lowerLimits } from "../support/with-limits.ts";
 
-/** The REST port of a member that starts, publishes, or runs out of clients, on virtual time. */
+/** The REST port of a member that starts, runs out of clients, or has slow readers, on virtual time. */
 
 const [redisPort, restPort] = [1, 2];
 const result = (value: unknown): string => `200 ${JSON.stringify({ result: value })}`;
@@ -32,12 +32,28 @@ async function start(
   /** The options of the open ports. */
   const ports = new Set<ListenOptions>();
   const drained: number[] = [];
+  /** The server's side of each connection. While it is `stalled`, its client does not read. */
+  const accepted: { handler: StreamHandler; stalled: boolean; text: string }[] = [];
+  const accept = (options: ListenOptions, stream: Stream): StreamHandler => {
+    const write = (bytes: Buffer): boolean => {
+      side.text += bytes;
+      return stream.write(bytes) && !side.stalled;
+    };
+    const stalling = Object.create(stream, {
+      write: { value: write },
+      unsentBytes: { get: () => Number(side.stalled) },
+    });
+    const side = { handler: undefined as never as StreamHandler, stalled: false, text: "" };
+    side.handler = options.accept(stalling);
+    accepted.push(side);
+    return side.handler;
+  };
   const net: Net = {
     async listen(options) {
       await sleep(time, 10);
       ports.add(options);
       const port = options.port || restPort;
-      await memory.listen({ ...options, port });
+      await memory.listen({ ...options, port, accept: (stream) => accept(options, stream) });
       return {
         port,
         drain: async () => void drained.push(port),
@@ -50,7 +66,7 @@ async function start(
   await server.listen("127.0.0.1", redisPort);
   await rest.listen({ host: "127.0.0.1", port: 0 });
   return {
-    ...{ server, rest, drained },
+    ...{ server, rest, accepted, drained },
     restPorts: () => [...ports].filter(({ port }) => port !== redisPort),
     open: (port = restPort) => new MemoryHttp(memory, port),
     exists: (key: string) => replica.store.revisionOf(0, Buffer.from(key)) > 0,
@@ -212,3 +228,65 @@ test("a response waits until the messages of its request are delivered, and only
   node.open().send("GET /publish/news/a");
   assert.equal(await node.within(90, blocked), result(null));
 });
+
+test("only an idle subscription gets comments, and proxies may not buffer it", async () => {
+  using _ = lowerLimits({ restKeepAliveMs: 100 });
+  using time = new VirtualTime();
+  await using node = await start(time);
+  await node.open().call("POST /setrange/big/20000/x");
+  node.open().send("POST /subscribe/news");
+  node.open().send("POST /pipeline", {}, pipeline("GET big", "BLPOP list 0"));
+  await passWithHttp(time, 150);
+  const [subscription, long] = node.accepted.slice(1).map(({ text }) => text);
+  assert.match(
+    subscription!,
+    /^HTTP\/1.1 200 .*text\/event-stream.*x-accel-buffering: no.*news,1\n.*:\n\n\r\n$/s,
+  );
+  assert.match(long!, /^HTTP\/1.1 200 .*application\/json.*chunked/s);
+  assert.doesNotMatch(long!, /x-accel-buffering|:\n\n/);
+  await node.rest.close();
+  assert.match(node.accepted[1]!.text, /\r\n0\r\n\r\n$/);
+});
+
+test("an aborted subscription has no regular end, and a closed port serves no late connection", async () => {
+  using time = new VirtualTime();
+  await using node = await start(time);
+  const subscriber = node.open().send("POST /subscribe/news");
+  await passWithHttp(time);
+  for (const { stream } of node.server.clients.values()) stream.destroy();
+  await until(() => subscriber.isClosed, 1);
+  assert.doesNotMatch(node.accepted[0]!.text, /\r\n0\r\n\r\n$/);
+  await node.rest.close();
+  assert.equal(await node.open().call("POST /incr/k"), "closed");
+});
+
+test("an error has its status in both formats", async () => {
+  using time = new VirtualTime();
+  await using node = await start(time);
+  const [http, resp2] = [node.open(), { "upstash-response-format": "resp2" }];
+  assert.equal(await http.call("GET /set/k/v", resp2), "200 +OK\r\n");
+  assert.match(await http.call("GET /incr/k", resp2), /^400 -ERR .*\r\n$/);
+  assert.match(await http.call("GET /incr/k"), /^400 \{"error":"ERR /);
+});
+
+for (const readsInTime of [true, false])
+  test(`a closing port completes a pipeline whose client ${readsInTime ? "reads just in time" : "does not read"}`, async () => {
+    using _ = lowerLimits({ drainReadMsMax: 500 });
+    using time = new VirtualTime();
+    await using node = await start(time);
+    await node.open().call("POST /setrange/big/2000000/x", { connection: "close" });
+    node.open().send("POST /pipeline", {}, pipeline("STRLEN big", "GET big", "BLPOP list 0", "INCR last"));
+    const side = node.accepted[1]!;
+    side.stalled = true;
+    await passWithHttp(time);
+    const closed = node.rest.close().then(() => "closed");
+    assert.equal(await node.within(limits.drainReadMsMax - 50, closed), "waiting");
+    assert.equal(node.exists("last"), false);
+    if (readsInTime) {
+      side.stalled = false;
+      side.handler.drained();
+    }
+    assert.equal(await node.within(limits.drainIdleMs + 100, closed), "closed");
+    assert.equal(node.exists("last"), true);
+    assert.equal(side.text.endsWith('{"result":1}]\r\n0\r\n\r\n'), readsInTime);
+  });

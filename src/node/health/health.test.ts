@@ -12,6 +12,7 @@ import type { FileExpiry } from "../../platform/net/certificate-expiry.ts";
 import type { DiskSpace } from "../../replica/contract.ts";
 import type { ServerContext } from "../../server/context.ts";
 import type { Server } from "../../server/server.ts";
+import { LocalAlarms } from "./alarms.ts";
 import { HealthMonitor } from "./monitor.ts";
 import { type Fitness, SlowLeader } from "./slow-leader.ts";
 import { Vitals } from "./vitals.ts";
@@ -51,7 +52,7 @@ class Machine implements Disposable {
   readonly waits: number[] = [];
   readonly asked: string[] = [];
   readonly transfers: string[] = [];
-  readonly stats = { readMs: 0, commandsProcessed: 0, receivedBytes: 0, sentBytes: 0 };
+  readonly stats = { readMs: 0, commandsProcessed: 0, receivedBytes: 0, sentBytes: 0, rejectedClients: 0 };
   readonly replica = {
     leads: true,
     appliedIndex: undefined as number | undefined,
@@ -299,6 +300,22 @@ test("each TLS file warns of its first certificate that is due, and is critical 
       ca: { atMs: fine.atMs, inUse: [fine, due] },
     };
     assert.match(alarmsOf(vitals), expected);
+  }
+});
+
+test("a member at its connection limit warns only after it has rejected a client", () => {
+  using machine = new Machine();
+  for (const [size, rejectedClients, expected] of [
+    [3, 0, []],
+    [2, 1, []],
+    [3, 1, ["new clients are rejected"]],
+  ] as const) {
+    machine.stats.rejectedClients = rejectedClients;
+    const alarms = new LocalAlarms(overlay(machine.server, { clients: { size }, clientsMax: 3 })).current();
+    assert.deepEqual(
+      alarms.map(({ summary }) => summary),
+      expected,
+    );
   }
 });
 

@@ -5,7 +5,7 @@ import { Arrivals } from "./arrivals.ts";
 
 /** Returns an `Arrivals`, and a function that ends an event loop iteration of the given length. */
 function start() {
-  let nowMs = 0;
+  let nowMs = 1e6;
   const tasks: (() => void)[] = [];
   const arrivals = new Arrivals({ monotonicMs: () => nowMs, nextTurn: (task) => void tasks.push(task) });
   const endIteration = (ms = 0): void => {
@@ -79,6 +79,31 @@ test("handshakes wait while connections arrive, and the newest start first once 
   assert.deepEqual(started.splice(0), ["a", "b"]);
   endIteration(limits.tlsQueueMsMax + 1);
   assert.deepEqual(started, ["e", "d"]);
+});
+
+test("handshakes and delayed tasks get their turn when the time for accepting is used up", () => {
+  const { arrivals, endIteration } = start();
+  const events: string[] = [];
+  for (const name of ["a", "b", "c"]) arrivals.queueHandshake(() => events.push(name) > 0, false);
+  assert.equal(
+    arrivals.delay(() => events.push("task")),
+    true,
+  );
+  endIteration();
+  arrivals.accepted();
+  endIteration(limits.tlsQueueMsMax);
+  assert.deepEqual([events.splice(0), arrivals.isDelaying], [["a", "b", "task"], true]);
+  endIteration();
+  assert.deepEqual([events, arrivals.isDelaying], [["c"], false]);
+});
+
+test("a member's handshake starts even if it is the only one, and no task runs unless it was delayed", () => {
+  const { arrivals, endIteration } = start();
+  const events: string[] = [];
+  arrivals.delay(() => events.push("task"));
+  arrivals.queueHandshake(() => events.push("member") > 0, true);
+  for (const _ of [1, 2]) endIteration();
+  assert.deepEqual([events, arrivals.isDelaying], [["member"], false]);
 });
 
 test("handshakes get a share while connections never stop arriving", () => {

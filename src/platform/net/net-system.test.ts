@@ -4,6 +4,7 @@ import { type TestContext, test } from "node:test";
 import tls from "node:tls";
 import { certificate, loadCertificates } from "../../../test/support/certificate.ts";
 import { until } from "../../../test/support/until.ts";
+import { lowerLimits } from "../../../test/support/with-limits.ts";
 import { systemProcess } from "../process.ts";
 import { acceptedMax } from "./accepted.ts";
 import type { Idleness, ListenOptions } from "./net.ts";
@@ -29,15 +30,20 @@ async function start(t: TestContext, free: number = acceptedMax(openFilesMax)) {
   t.after(() => ports.closeAll());
   /** Opens a port that greets each connection with "served", and reports it with the given idleness. */
   const listen = async (options: Partial<ListenOptions> = {}, idleness?: Idleness) => {
+    const input: string[] = [];
     const listener = await ports.listen({
       ...{ host: "127.0.0.1", port: 0, keepAliveMs: 0, ...options },
       accept(stream) {
         stream.write(Buffer.from("served"));
-        return { received: () => true, drained() {}, ended: () => stream.end(), closed() {}, idleness };
+        const received = (buffer: Buffer, length: number): boolean =>
+          input.push(buffer.toString("latin1", 0, length)) > 0;
+        return { received, drained() {}, ended: () => stream.end(), closed() {}, idleness };
       },
     });
     const [host, port] = ["127.0.0.1", listener.port];
     return {
+      listener,
+      input,
       plain: () => new Client(net.connect(port, host)),
       secure: () => new Client(tls.connect({ host, port, ca: certificate, servername: "localhost" })),
     };
@@ -123,3 +129,53 @@ for (const isHttp of [true, false])
     silent.socket.end();
     await until(async () => (await other.plain().greeting) === "served", 1);
   });
+
+test("a connection to an HTTP port keeps its place at the limit once its handshake has begun", async (t) => {
+  const listen = await start(t, 1);
+  const stages: string[] = [];
+  const port = await listen({ ...withTls({ hasRoom: (stage) => stages.push(stage) > 0 }), ...http });
+  port.plain().socket.write(Buffer.of(0x16));
+  await until(() => stages.includes("handshake"), 1);
+  assert.equal(await (await listen({ refuse })).plain().greeting, "full");
+});
+
+test("a TLS port counts a connection as opening until it is served, and a drain waits for that", async (t) => {
+  using _ = lowerLimits({ drainQuietMs: 0, drainOpeningMs: 60_000 });
+  const listen = await start(t);
+  const counts: string[] = [];
+  const hasRoom = (stage: string, count: number): boolean => counts.push(`${stage} ${count}`) > 0;
+  const port = await listen(withTls({ hasRoom, openingPerHostMax: 1 }));
+  for (const open of [port.secure, port.plain, port.secure]) {
+    const client = open();
+    if (open === port.plain) client.socket.write("plaintext");
+    assert.equal(await client.greeting, "served");
+  }
+  const late = port.plain();
+  await until(() => counts.length === 6, 1);
+  assert.deepEqual(new Set(counts), new Set(["accepted 0", "handshake 0"]));
+  const { mock } = t.mock.method(net.Server.prototype, "close");
+  let isDrained = false;
+  void port.listener.drain!().then(() => (isDrained = true));
+  await until(() => mock.callCount() === 1, 1);
+  assert.equal(isDrained, false);
+  late.socket.write("plaintext");
+  assert.equal(await late.greeting, "served");
+  await until(() => isDrained, 1);
+  assert.deepEqual(port.input, ["plaintext", "plaintext"]);
+});
+
+for (const [plain, expected] of [
+  ["yes", "served"],
+  ["no", "closed"],
+] as const)
+  test(`a client that sends nothing to a TLS port is ${expected} after the timeout, with plain ${plain}`, async (t) => {
+    const port = await (await start(t))(withTls({ plain, handshakeMsMax: 1 }));
+    assert.deepEqual([await port.plain().greeting, port.input], [expected, []]);
+  });
+
+test("a port whose TLS is disabled serves at once, and tells the servers that connections are arriving", async (t) => {
+  const { arrivals } = new ClosableNet();
+  const { mock } = t.mock.method(arrivals, "accepted");
+  const port = await (await start(t))(withTls({ plain: "no", isDisabled: true }));
+  assert.deepEqual([await port.plain().greeting, mock.callCount()], ["served", 1]);
+});

@@ -46,8 +46,12 @@ export class MemoryNet implements Net, Dialer {
         destroy: close,
       };
     };
-    clock.nextTurn(() => handler.connected());
-    const server: StreamHandler = this.#listeners.get(port)!({ ...streamTo(() => handler), ...peer });
+    const accept = this.#listeners.get(port);
+    if (accept === undefined) isOpen = false;
+    clock.nextTurn(() =>
+      accept ? handler.connected() : handler.closed(new Error(`port ${port} is closed`)),
+    );
+    const server = accept?.({ ...streamTo(() => handler), ...peer }) as StreamHandler;
     return streamTo(() => server);
   }
 }
