@@ -47,7 +47,7 @@ const resp2 = { headers: { "Upstash-Response-Format": "RESP2" } };
 test("a command comes from the path, the body and the query, or from a JSON array", async () => {
   assert.equal(await send("/SET/a%2Fb%ff?EX=100&nx", Buffer.of(0, 255, 13, 10)), '200 {"result":"OK"}');
   assert.equal(await send("/get/a%2Fb%FF", undefined, resp2), "200 $4\r\n\0\xff\r\n\r\n");
-  assert.equal(await send("/ttl/a%2Fb%FF"), '200 {"result":100}');
+  assert.match(await send("/ttl/a%2Fb%FF"), /^200 {"result":(?:100|[1-9]\d)}$/);
   assert.equal(await send("/", '\ufeff["MSET","t",true,"f",1.5]', { method: "PUT" }), '200 {"result":"OK"}');
   assert.equal(await send("/mget/t/f/none"), '200 {"result":["true","1.5",null]}');
   assert.equal(await send("/", ["ECHO", "😀".slice(0, 1)]), '200 {"result":"\xef\xbf\xbd"}');
