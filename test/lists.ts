@@ -52,6 +52,9 @@ export const slowLists: Readonly<Record<string, readonly string[]>> = {
     // Memory accounting
     "test/client/drain-allowance.",
     "test/server/memory-counters.",
+    // Job queues and migration
+    "test/client/recovery.",
+    "test/migrate/idempotent-ids.",
     // Earlier releases
     "test/releases/handover/short.",
     "test/releases/runbook/short.",
