@@ -125,7 +125,7 @@ test("pending writes may reserve a member's share of the free memory, and a refu
     [1, "default", false, 1, 20_000],
     [3e6, "default", false, 1, undefined],
   ] as const) {
-    const { server, replica } = await start(excess, kind);
+    const { server, replica, send } = await start(excess, kind);
     const { reservations } = server;
     Object.assign(replica, {
       afterPendingWrites: () => true,
@@ -138,6 +138,7 @@ test("pending writes may reserve a member's share of the free memory, and a refu
       return reservations.areExhausted(mayDrain);
     });
     assert.deepEqual(waits, [false, share !== undefined], `${excess} ${kind} ${mayDrain} ${members}`);
+    assert.equal(send("SET k 1"), share === undefined ? "-OOM" : "");
   }
 });
 
@@ -157,8 +158,8 @@ test("a write waits for a snapshot only if that keeps the missing memory, and un
     let calls = 0;
     Object.assign(replica, { persistence: { isSaving, save: () => new Promise(() => calls++) } });
     assert.equal(send(pipeline), reply, `${excess} ${isSaving} ${pipeline}`);
-    server.reservations.needsSnapshotMemory();
-    assert.equal(calls, excess === 0 && isSaving ? 1 : 0);
+    const waits = excess === 0 && isSaving;
+    assert.deepEqual([server.reservations.needsSnapshotMemory(), calls], [waits, Number(waits)]);
   }
 });
 
@@ -259,7 +260,7 @@ for (const [excess, leads, atTick, atWrite, afterGrowth] of [
 test("a cache marks its pending writes at half a window, and refuses a write only if nothing can be evicted", async () => {
   const { evictor, eviction, budget, usage, submitted, answer } = await startCache(-1e6, true);
   const admit = (bytes: number): string => `${evictor.admits(bytes - 16, true)} ${submitted()}`;
-  assert.deepEqual([admit(50_000), admit(20)], ["true ", "true used"]);
+  assert.deepEqual([admit(50_000), admit(20), evictor.isBehind], ["true ", "true used", false]);
   usage.excess = 1;
   assert.equal(admit(30_000), "true ALLKEYS 75021");
   eviction.choose = () => [];
