@@ -33,12 +33,14 @@ export const slowLists: Readonly<Record<string, readonly string[]>> = {
     // Rolling back
     "src/engine/commands/shared/collection-jobs.",
     "src/engine/executor/costly-steps.",
+    "src/engine/executor/extra-work.",
     "src/engine/structures/collections/field-expiry.",
     "src/engine/commands/shared/retry-jobs.",
     "src/engine/replicated-limits.",
     "src/engine/types/contract.",
     "test/etcd/transaction-work.",
     "test/scripts/determinism.",
+    "test/scripts/replaced-function.",
     "test/shards/departure.",
     // Replication and replay
     "sim/costs/",
@@ -51,15 +53,19 @@ export const slowLists: Readonly<Record<string, readonly string[]>> = {
     "test/transcripts/engine/replay.",
     // Memory accounting
     "test/client/drain-allowance.",
+    "test/client/full-store.",
+    "test/etcd/client-memory.",
     "test/server/memory-counters.",
     // Job queues and migration
     "test/client/recovery.",
     "test/migrate/idempotent-ids.",
     // Earlier releases
+    "test/client/bundles.",
     "test/releases/handover/short.",
     "test/releases/runbook/short.",
     // The package, real processes and clients, and a browser
     "test/affected.",
+    "test/cli/dump-log.",
     "test/clients/failover.",
     "test/cluster/leader-death.",
     "test/http/dashboard-renames.",
