@@ -1,9 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { EngineClient } from "../../../test/support/engine/harness.ts";
-import { encoded, etcdEngine, etcdTxn } from "../../../test/support/etcd/engine-calls.ts";
+import { decoded, encoded, etcdEngine, etcdTxn } from "../../../test/support/etcd/engine-calls.ts";
 import { lowerLimits } from "../../../test/support/with-limits.ts";
-import { decode } from "../../etcd/messages/codec.ts";
 import { datasetDigest } from "../snapshot/redis-digest.ts";
 import { engineVersionMax, introducedIn } from "../version.ts";
 
@@ -141,8 +140,8 @@ for (const others of [0, 20])
       return [
         page.map((fields) => `${fields[7]} keys: ${fields[9]}`),
         client.run("LEASE", "KEYS", ids[0]!),
-        decode("LeaseTimeToLiveResponse", etcd("LEASETIMETOLIVE", timeToLive), 6).keys.join(),
-        decode("LeaseLeasesResponse", etcd("LEASES", Buffer.alloc(0)), 6).leases.map(({ ID }) => `${ID}`),
+        decoded("LeaseTimeToLiveResponse", etcd("LEASETIMETOLIVE", timeToLive)).keys.join(),
+        decoded("LeaseLeasesResponse", etcd("LEASES", Buffer.alloc(0))).leases.map(({ ID }) => `${ID}`),
       ];
     };
     const expected = [

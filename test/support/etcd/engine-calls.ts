@@ -36,7 +36,12 @@ export function etcdPut(client: EngineClient, key: string, value: string = "v"):
 export function etcdTxn(client: EngineClient, request: Draft<"TxnRequest">): Message<"TxnResponse"> {
   const reply = client.reply("ETCD", "TXN", encoded("TxnRequest", request));
   if (reply instanceof ReplyError) throw new Error(reply.message);
-  return decode("TxnResponse", reply as Buffer, revisionBytes);
+  return decoded("TxnResponse", reply as Buffer);
+}
+
+/** Decodes the engine's reply to an ETCD command. */
+export function decoded<Name extends MessageName>(name: Name, reply: Buffer): Message<Name> {
+  return decode(name, reply, revisionBytes);
 }
 
 const revisionBytes = 6;
