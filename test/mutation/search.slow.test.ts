@@ -117,7 +117,7 @@ test("mutants are caught in top-level code, in a child process, after an earlier
 test("a trial reports skipped tests, and ends the processes that a crashed test has left", async () => {
   const orphan = `spawn(process.execPath, ["-e", "setTimeout(() => {}, 100000)"], { stdio: "inherit" })`;
   const { verdicts } = await search(["exit"], {
-    a: `test("t", { skip: "needs x" }, () => {});`,
+    a: `const missing = "needs x"; test("t", { skip: missing }, () => {});`,
     b: `import { spawn } from "node:child_process"; test("t", () => { if (on("exit")) { ${orphan}; process.exit(3); } });`,
   });
   // An orphan that kept the pipes open would make the exit look like a timeout.
