@@ -53,6 +53,7 @@ export const slowLists: Readonly<Record<string, readonly string[]>> = {
     "test/transcripts/engine/replay.",
     // Memory accounting
     "test/client/drain-allowance.",
+    "test/cluster/default-maxmemory.",
     "test/client/full-store.",
     "test/etcd/client-memory.",
     "test/server/memory-counters.",

@@ -168,6 +168,37 @@ test("etcd-quota rejects puts and lease grants until keys are deleted, and does 
   await put(etcd, "e", { value });
 });
 
+test("the status warns above 90 % of etcd-quota", async () => {
+  await using front = await Front.start({ etcdDatabase: 1 });
+  await using etcd = await GrpcClient.connect(front.port);
+  using redis = await RawClient.connect(front.redis.port);
+  await put(etcd, "a", { value: Buffer.alloc(100_000) });
+  const { dbSizeInUse } = await etcd.call("Maintenance/Status", ["Nothing", {}], "StatusResponse");
+  for (const [share, problems] of [
+    [0.89, []],
+    [0.91, ["the etcd database is almost full"]],
+  ] as const) {
+    await redis.call("CONFIG", "SET", "etcd-quota", String(Math.round(Number(dbSizeInUse) / share)));
+    assert.deepEqual(problemsOf(front), problems);
+  }
+});
+
+test("a shared database has the alarm NOSPACE only above maxmemory", async () => {
+  await using front = await Front.start({ maxmemoryBytes: 4_000_000, maxmemoryScope: "data" });
+  await using etcd = await GrpcClient.connect(front.port);
+  using redis = await RawClient.connect(front.redis.port);
+  const alarms: number[] = [];
+  for (const command of [
+    ["SET", "a", Buffer.alloc(3_700_000)],
+    ["SET", "b", Buffer.alloc(500_000)],
+    ["DEL", "b"],
+  ]) {
+    await redis.call(...command);
+    alarms.push(await countAlarms(etcd));
+  }
+  assert.deepEqual(alarms, [0, 1, 0]);
+});
+
 test("moving the keys preserves their revisions and leases, and makes watchers list them again", async () => {
   await using front = await Front.start();
   await using etcd = await GrpcClient.connect(front.port);

@@ -113,6 +113,14 @@ test("deleted data is released sooner from 90 % of the limit until 50 %, and fas
   assert.equal(counts.collectGarbage, 100);
 });
 
+test("a new maxmemory changes the urgency of releasing deleted data before the next tick", async () => {
+  const { server, eviction } = await start(-0.6 * limit);
+  assert.equal(eviction.isTight, false);
+  server.settings.maxmemoryBytes = 0.4 * limit;
+  server.evictor.reconfigure();
+  assert.equal(eviction.isTight, true);
+});
+
 test("pending writes may reserve a member's share of the free memory, and a refused write does not wait", async () => {
   const args = encodeCall(["SET", "k", "v"]);
   for (const [excess, kind, mayDrain, members, share] of [
