@@ -50,7 +50,7 @@ export function killIfRunning(pid: number): void {
   try {
     process.kill(pid, "SIGKILL");
   } catch {
-    // It has exited already.
+    // The process or its group has already exited.
   }
 }
 

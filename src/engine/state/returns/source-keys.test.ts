@@ -45,7 +45,7 @@ interface Pop {
   readonly route: Route;
   /** The elements that were removed from its key. */
   readonly removed: readonly string[];
-  /** Those that may be missed, because the key has other pops of this origin that are not adjacent to it. */
+  /** The removals that may be missed, because the key has other pops of this origin that are not adjacent to this one. */
   readonly optional: readonly string[];
 }
 
