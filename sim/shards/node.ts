@@ -1,6 +1,7 @@
 import type { Ownership } from "../../src/engine/state/shard/ownership.ts";
 import { readConfig } from "../../src/node/config.ts";
-import { type Ending, type RunningNode, startNode } from "../../src/node/node.ts";
+import { type RunningNode, startNode } from "../../src/node/node.ts";
+import type { Ending } from "../../src/node/storage.ts";
 import type { Logger } from "../../src/platform/logger.ts";
 import type { DurableReplica } from "../../src/replica/durable-replica.ts";
 import type { Member } from "../../src/replica/member.ts";

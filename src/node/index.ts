@@ -10,7 +10,8 @@ export { type EmbeddedCluster, startCluster } from "./embedded/embedded-cluster.
 export type { EmbeddedNode } from "./embedded/embedded-node.ts";
 export type { Member } from "./embedded/member.ts";
 export type { ClusterOptions, NodeOptions } from "./embedded/options.ts";
-export type { Ending, Node } from "./node.ts";
+export type { Node } from "./node.ts";
+export type { Ending } from "./storage.ts";
 
 /**
  * Starts a node in this process, and resolves when it serves clients. By default it listens on a free port of

@@ -1,8 +1,9 @@
 import { sleep } from "../../platform/clock.ts";
 import { ConfigError } from "../../settings/config-error.ts";
-import type { Ending, Node } from "../node.ts";
+import type { Node } from "../node.ts";
 import type { NodeConfig } from "../node-config.ts";
 import type { PublicReplica } from "../public-replica.ts";
+import type { Ending } from "../storage.ts";
 import { advanceTime, applySentCommands } from "./advance-time.ts";
 import { Endpoints } from "./endpoints.ts";
 import { embeddedLogger } from "./logger.ts";

@@ -2,8 +2,8 @@ import { type Address, formatAddress, isWildcardHost } from "../../base/address.
 import { KvorumError } from "../../base/errors.ts";
 import { defaultUser } from "../../engine/state/users/users.ts";
 import { restTokenOf } from "../../server/access/rest-token.ts";
-import type { Ports } from "../node.ts";
 import type { NodeConfig } from "../node-config.ts";
+import type { Ports } from "../ports.ts";
 
 /** The addresses at which the embedding process reaches a node. */
 export class Endpoints {

@@ -1,5 +1,5 @@
 import type { NodeStatus } from "../../raft/raw-node.ts";
-import type { Ports } from "../node.ts";
+import type { Ports } from "../ports.ts";
 import { Endpoints } from "./endpoints.ts";
 import { NodeRun, type NodeRunParts } from "./node-run.ts";
 

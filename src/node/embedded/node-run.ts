@@ -5,8 +5,9 @@ import { MemoryDisk } from "../../platform/disk/disk-memory.ts";
 import { systemDisk } from "../../platform/disk/disk-system.ts";
 import type { Logger } from "../../platform/logger.ts";
 import { catchUp } from "../../replica/caller.ts";
-import { type Ending, type RunningNode, startNode } from "../node.ts";
+import { type RunningNode, startNode } from "../node.ts";
 import type { NodeConfig } from "../node-config.ts";
+import type { Ending } from "../storage.ts";
 import { Resources } from "./resources.ts";
 
 export interface NodeRunParts {
