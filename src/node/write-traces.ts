@@ -2,8 +2,9 @@ import { limits } from "../base/limits.ts";
 import { version } from "../base/version.ts";
 import type { Clock, Timer } from "../platform/clock.ts";
 import type { Logger } from "../platform/logger.ts";
+import { exchange } from "../platform/net/http-exchange.ts";
+import { mostInformativeError } from "../platform/net/net-connect.ts";
 import type { Random } from "../platform/random.ts";
-import { realTimeoutSignal } from "../platform/real-time.ts";
 import type { WriteTimings, WriteTracer } from "../replica/contract.ts";
 
 export interface TraceParts {
@@ -40,8 +41,10 @@ export class WriteTraces implements WriteTracer {
   readonly #sends: Timer;
   #spans: Span[] = [];
   #chosenMs = Number.NEGATIVE_INFINITY;
-  #isSending = false;
-  #hasFailed = false;
+  /** Aborts the request in flight, if there is one. */
+  #request: AbortController | undefined;
+  /** Whether a failure is not logged: the previous request has failed too, or the node is stopping. */
+  #isSilent = false;
 
   constructor(endpoint: string, parts: TraceParts) {
     this.#url = `${endpoint.replace(/\/+$/, "")}/v1/traces`;
@@ -51,6 +54,8 @@ export class WriteTraces implements WriteTracer {
 
   close(): void {
     this.#sends.cancel();
+    this.#isSilent = true;
+    this.#request?.abort();
   }
 
   wants(nowMs: number): boolean {
@@ -100,35 +105,41 @@ export class WriteTraces implements WriteTracer {
   }
 
   async #send(): Promise<void> {
-    if (this.#isSending || this.#spans.length === 0) return;
-    this.#isSending = true;
+    if (this.#request !== undefined || this.#spans.length === 0) return;
     const spans = this.#spans;
     this.#spans = [];
     const problem = await this.#post(spans);
-    if (problem !== "" && !this.#hasFailed)
+    if (problem !== "" && !this.#isSilent)
       this.#parts.logger.error(
         `${this.#url} does not accept traces: ${problem}; they are dropped until it does`,
       );
-    this.#hasFailed = problem !== "";
-    this.#isSending = false;
+    this.#isSilent = problem !== "";
   }
 
   /** Returns the reason for a failure, or "" on success. */
   async #post(spans: readonly Span[]): Promise<string> {
     const attributes = [textOf("service.name", "kvorum"), textOf("service.instance.id", this.#parts.nodeId)];
     const scopeSpans = [{ scope: { name: "kvorum", version }, spans }];
+    const body = Buffer.from(JSON.stringify({ resourceSpans: [{ resource: { attributes }, scopeSpans }] }));
+    const headers = { "content-type": "application/json", "content-length": body.length };
+    this.#request = new AbortController();
+    const timeout = this.#parts.clock.after(exportMsMax, () => this.#request?.abort());
+    const options = { method: "POST", headers, signal: this.#request.signal };
     try {
-      const response = await fetch(this.#url, {
-        method: "POST",
-        headers: { "content-type": "application/json" },
-        body: JSON.stringify({ resourceSpans: [{ resource: { attributes }, scopeSpans }] }),
-        signal: realTimeoutSignal(sendEveryMs),
-      });
-      await response.body?.cancel();
-      return response.ok ? "" : `status ${response.status}`;
+      for (let url = new URL(this.#url), redirects = 0; ; redirects++) {
+        const response = (await exchange(url, options, { pieces: () => [body] })).resume();
+        const [status, { location }] = [response.statusCode!, response.headers];
+        if (location === undefined || ![307, 308].includes(status) || redirects === redirectsMax)
+          return status < 300 ? "" : `status ${status}`;
+        url = new URL(location, url);
+      }
     } catch (error) {
-      const { cause, message } = error as Error;
-      return cause instanceof Error ? cause.message : message;
+      return options.signal.aborted
+        ? `timed out after ${exportMsMax} ms`
+        : mostInformativeError(error as Error).message;
+    } finally {
+      timeout.cancel();
+      this.#request = undefined;
     }
   }
 
@@ -149,6 +160,10 @@ function numberOf(key: string, value: number): Attribute {
 const kinds = { internal: 1, server: 2 } as const;
 const failed = 2;
 const sendEveryMs = 2_000;
+/** The default timeout of OpenTelemetry's own exporters. */
+const exportMsMax = 10_000;
+/** The number of redirects that `fetch` follows. */
+const redirectsMax = 20;
 /**
  * Minimum time between two traced writes. This rate shows where time is spent, and its cost is negligible
  * under full load.

@@ -1,7 +1,7 @@
 import { limits } from "../base/limits.ts";
 import type { Clock, Timer } from "../platform/clock.ts";
 import type { Stream, StreamHandler } from "../platform/net/net.ts";
-import type { ConnectHandler } from "../platform/net/net-connect.ts";
+import type { ConnectHandler, DialledStream } from "../platform/net/net-connect.ts";
 import { type AuthorizationResult, Handshake } from "./handshake.ts";
 import type { Hello } from "./hello.ts";
 import type { ClusterSecrets } from "./secrets.ts";
@@ -41,6 +41,8 @@ export interface HandshakeFailure {
   readonly theirs: Hello | undefined;
 }
 
+type HandshakeStream = Stream & Pick<DialledStream, "isResolving">;
+
 /**
  * Runs the handshake on a connection between members, then passes the connection to the handler that
  * `HandshakeConnectionParts.opened` returns.
@@ -51,7 +53,7 @@ export class HandshakeConnection implements ConnectHandler {
   #timer: Timer;
   /** The monotonic time at which the connection was established or the last line was processed. */
   #progressMs: number | undefined;
-  #stream: Stream | undefined;
+  #stream: HandshakeStream | undefined;
   /** Handshake text to send once the stream is connected. */
   #unsent = "";
   #pending: Buffer = Buffer.alloc(0);
@@ -72,7 +74,7 @@ export class HandshakeConnection implements ConnectHandler {
   }
 
   /** Attaches the stream, which is either accepted or still connecting. */
-  use(stream: Stream): this {
+  use(stream: HandshakeStream): this {
     this.#stream = stream;
     return this;
   }
@@ -125,6 +127,8 @@ export class HandshakeConnection implements ConnectHandler {
     return clock.after(delayMs, () => {
       const leftMs = (this.#progressMs ?? -Infinity) + limits.peerGreetingMsMax - clock.monotonicMs();
       if (leftMs >= 1) this.#timer = this.#startTimer(leftMs);
+      else if (this.#stream?.isResolving)
+        this.#fail(`its name did not resolve within ${limits.peerGreetingMsMax} ms; check DNS`);
       else this.#fail(`the handshake made no progress for ${limits.peerGreetingMsMax} ms`);
     });
   }

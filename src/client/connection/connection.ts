@@ -366,7 +366,8 @@ class Connection {
   }
 
   #timeout(ms: number, applied: Applied): ConnectionError {
-    return new ConnectionError("TIMEOUT", `${this.address} did not answer within ${ms} ms`, applied);
+    const cause = this.#stream.isResolving ? ": its name has not resolved; check DNS" : "";
+    return new ConnectionError("TIMEOUT", `${this.address} did not answer within ${ms} ms${cause}`, applied);
   }
 
   #streamClosed(error: Error | undefined): void {

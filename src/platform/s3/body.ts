@@ -1,4 +1,5 @@
 import { createHash } from "node:crypto";
+import type { RequestBody } from "../net/http-exchange.ts";
 
 /**
  * Reads upload data at `offset` into `into`, and resolves with the filled part. Rejects if no byte can be
@@ -7,14 +8,12 @@ import { createHash } from "node:crypto";
 export type ReadInto = (offset: number, into: Buffer) => Promise<Buffer>;
 
 /** The body of a request. It can be read repeatedly, so it never has to be in memory as a whole. */
-export interface Body {
+export interface Body extends RequestBody {
   /**
    * The length and checksum headers, which let the server reject a corrupt body. Buckets with Object Lock
    * require Content-MD5.
    */
   readonly headers: Readonly<Record<string, string>>;
-  /** Yields the body in chunks. Each chunk is valid only until the next one is requested. */
-  pieces(): AsyncIterable<Buffer> | Iterable<Buffer>;
 }
 
 export function textBody(text: string): Promise<Body> {

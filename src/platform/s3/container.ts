@@ -1,7 +1,7 @@
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
+import { exchange } from "../net/http-exchange.ts";
 import { connectionError, TransientError } from "./errors.ts";
-import { exchange } from "./exchange.ts";
 import type { ContainerIdentity } from "./location.ts";
 import { parseKeys, readBody, readToken, type TemporaryKeys } from "./temporary-keys.ts";
 

@@ -5,11 +5,11 @@ import type { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { stayAwake } from "../awake.ts";
 import type { Clock } from "../clock.ts";
+import { exchange } from "../net/http-exchange.ts";
 import type { Body } from "./body.ts";
 import { type Credentials, credentialsOf } from "./credentials.ts";
 import { bucketUrl } from "./endpoints.ts";
 import { connectionError, isS3Code, parseError, S3Error, TransientError } from "./errors.ts";
-import { exchange } from "./exchange.ts";
 import type { S3Access } from "./location.ts";
 import { signedHeaders } from "./signature.ts";
 

@@ -1,8 +1,8 @@
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
+import { exchange } from "../net/http-exchange.ts";
 import { textBody } from "./body.ts";
 import { connectionError, parseError, TransientError } from "./errors.ts";
-import { exchange } from "./exchange.ts";
 import type { WebIdentity } from "./location.ts";
 import { parseKeys, readBody, readToken, type TemporaryKeys } from "./temporary-keys.ts";
 import { valuesOf } from "./xml.ts";

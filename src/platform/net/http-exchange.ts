@@ -1,6 +1,11 @@
 import type { IncomingMessage, RequestOptions } from "node:http";
 import { KvorumError } from "../../base/errors.ts";
-import type { Body } from "./body.ts";
+import { HostLookup } from "./names/host-lookup.ts";
+
+export interface RequestBody {
+  /** Yields the body in chunks. Each chunk is valid only until the next one is requested. */
+  pieces(): AsyncIterable<Buffer> | Iterable<Buffer>;
+}
 
 /**
  * Sends one HTTP request and resolves with the response, which may arrive before the body is sent. Redirects
@@ -9,10 +14,11 @@ import type { Body } from "./body.ts";
 export async function exchange(
   url: URL,
   options: RequestOptions,
-  body: Body | undefined,
+  body: RequestBody | undefined,
 ): Promise<IncomingMessage> {
   const { request } = await (url.protocol === "https:" ? import("node:https") : import("node:http"));
-  const outgoing = request(url, options);
+  const host = new HostLookup();
+  const outgoing = request(url, { ...options, lookup: host.lookup }).on("close", () => host.cancel());
   let response: IncomingMessage | undefined;
   outgoing.on("timeout", () => (response ?? outgoing).destroy(new Error("the request timed out")));
   let isStopped = false;
