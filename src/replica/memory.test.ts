@@ -1,8 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { show } from "../../test/support/engine/harness.ts";
+import { nextTurn } from "../../test/support/test-clock.ts";
+import { VirtualTime } from "../../test/support/virtual-time.ts";
+import { lowerLimits } from "../../test/support/with-limits.ts";
 import { Engine } from "../engine/engine.ts";
-import { systemClock } from "../platform/clock.ts";
+import { sleep, systemClock } from "../platform/clock.ts";
 import { commandOf } from "../protocol/commands/table.ts";
 import { call, encodeCall } from "./caller.ts";
 import { MemoryReplica } from "./memory.ts";
@@ -35,3 +38,30 @@ test("engine-version-max refuses the writes of later engine versions, and nothin
   assert.equal(replica.obstacleTo({ since: 1, what: "this" }), undefined);
   assert.match(replica.obstacleTo({ since: 2, what: "this" })!, /engine-version-max/);
 });
+
+const names = Array.from({ length: 400 }, (_, i) => `n${i}`);
+const massExpiries: Readonly<Record<string, readonly (string | number)[][]>> = {
+  keys: names.map((name) => ["SET", name, "v", "PX", 100]),
+  "hash fields": [
+    ["HSETEX", "h", "PX", 100, "FIELDS", names.length, ...names.flatMap((name) => [name, "v"])],
+  ],
+};
+
+for (const [what, writes] of Object.entries(massExpiries)) {
+  test(`each event loop iteration removes one batch of expired ${what}, although ticks continue`, async () => {
+    using time = new VirtualTime();
+    using _ = lowerLimits({ expiredPerTick: 2 });
+    const replica = new MemoryReplica(new Engine([1, 2]), time);
+    const removed = (): number => replica.store.expiredKeys + replica.store.expiredFields;
+    await Promise.all(writes.map((write) => call(replica, write)));
+    await sleep(time, 99);
+    const batches = new Set<number>();
+    while (removed() < names.length) {
+      const before = removed();
+      await nextTurn();
+      if (before > 0) batches.add(removed() - before);
+    }
+    await replica.close();
+    assert.deepEqual([...batches], [2]);
+  });
+}

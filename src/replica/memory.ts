@@ -58,6 +58,8 @@ export class MemoryReplica implements Replica {
   readonly #longWrite: WriteInSlices;
   #isOpen = true;
   #isTimeFresh = false;
+  /** Whether the next batch of expired keys is scheduled. Ticks then remove none, so that an iteration has one batch. */
+  #isBatchScheduled = false;
 
   /** `versionHold` is the setting `engine-version-max`, if it is set. */
   constructor(engine: Engine, clock: Clock, versionHold: number = engineVersionMax) {
@@ -230,19 +232,24 @@ export class MemoryReplica implements Replica {
 
   #tick(): number {
     this.store.tick();
-    if (!this.#isOpen || this.#longWrite.isRunning) return 0;
+    if (!this.#isOpen || this.#longWrite.isRunning || this.#isBatchScheduled) return 0;
     const isMaintaining = this.#engine.maintain();
     this.waiting.tick();
     const now = this.#timeAfterPauses();
     const wallAheadMs = this.#time.correctedWallAheadMs([]);
-    if (wallAheadMs !== undefined) {
-      this.#engine.advance(now, limits.expiredPerTick);
-      this.#engine.setWallAhead(wallAheadMs);
-    }
-    if (!hasDeadline(this.#engine, now))
+    if (wallAheadMs === undefined && !hasDeadline(this.#engine, now))
       return isMaintaining || hasDeadline(this.#engine, now + sleepMsMax) ? 0 : sleepMsMax;
     const removed = this.#engine.advance(now, limits.expiredPerTick);
-    if (removed >= limits.expiredPerTick) this.#clock.nextTurn(() => this.#tick());
+    if (wallAheadMs !== undefined) this.#engine.setWallAhead(wallAheadMs);
+    if (removed >= limits.expiredPerTick) this.#scheduleBatch();
     return 0;
+  }
+
+  #scheduleBatch(): void {
+    this.#isBatchScheduled = true;
+    this.#clock.nextTurn(() => {
+      this.#isBatchScheduled = false;
+      this.#tick();
+    });
   }
 }
