@@ -1,9 +1,11 @@
 import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
+import { promisify } from "node:util";
 import { GlideClusterClient, Logger } from "@valkey/valkey-glide";
 import { Cluster, Redis, type RedisOptions } from "ioredis";
 import { formatAddress } from "../../src/base/address.ts";
@@ -13,6 +15,7 @@ import { keySlot } from "../../src/protocol/key-slot.ts";
 import type { Reply } from "../../src/protocol/reply.ts";
 import type { ShardOperation } from "../../src/protocol/shard-operation.ts";
 import { runKvorum } from "../support/command-line.ts";
+import { requireProgram } from "../support/programs.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { callAt } from "../support/sharded-tools.ts";
 import { keysInSlots, ShardedCluster } from "../support/shards.ts";
@@ -21,6 +24,7 @@ import { until } from "../support/until.ts";
 
 Logger.init("off");
 const [low, high] = [keysInSlots(0, 4_095)[0]!, keysInSlots(12_288, 16_383)[0]!];
+const redisCli = requireProgram("redis-cli");
 const supervised = { shards: "1" };
 const countKeys = "return redis.call('DBSIZE')";
 
@@ -70,6 +74,31 @@ test("plain and cluster clients are both right after a split", async (t) => {
     await atEach("EVAL", countKeys, "0");
     assert.deepEqual((await atEach("EXEC")).flat(), [1, 1, 1, 1]);
     assert.match(errorOf(await plain.call("EVAL", countKeys, "0")), /needs all shards/);
+  });
+
+  await t.test("redis-cli --cluster counts each key once, at any member and port", redisCli, async () => {
+    for (const id of ["n1", "n1.1"])
+      for (const address of [cluster.addressOf(id), addressOf(cluster, id)].map(formatAddress))
+        for (const verb of ["info", "check"]) {
+          const { stdout } = await promisify(execFile)(redisCli.path, ["--cluster", verb, address]);
+          assert.match(stdout, / 2 keys in 2 masters/, `${verb} ${address}`);
+        }
+  });
+
+  await t.test("DBSIZE covers all shards after any other use of CLUSTER NODES", async () => {
+    for (const lines of [
+      "CLUSTER NODES",
+      "INFO, CLUSTER SLOTS",
+      "INFO server, CLUSTER NODES",
+      "PING, INFO, CLUSTER NODES",
+      "INFO, PING, CLUSTER NODES",
+      "INFO, CLUSTER NODES, PING",
+      "INFO, CLUSTER NODES, DBSIZE",
+    ]) {
+      using client = await cluster.client("n1");
+      for (const line of lines.split(", ")) await client.call(...line.split(" "));
+      assert.equal(await client.call("DBSIZE"), 2, lines);
+    }
   });
 
   await t.test("each subscriber counts once", async () => {

@@ -64,6 +64,8 @@ export class ClientState {
   isClusterAware = false;
   /** Whether the client has sent CLUSTER NODES, SLOTS or SHARDS. */
   hasSlotMap = false;
+  /** Whether the commands so far are those with which `redis-cli --cluster` begins. */
+  #beginsAsClusterTool = false;
   /** Undefined at a node without a peer port. */
   routing: Routing | undefined;
   /** Whether the client has sent CLIENT CAPA redirect. */
@@ -107,6 +109,23 @@ export class ClientState {
     this.socketPath = stream.socketPath;
     this.connectedMs = nowMs;
     this.lastActiveMs = nowMs;
+  }
+
+  /** Records the full name of a local command that is about to be executed. */
+  beginLocalCommand(name: string, argumentCount: number): void {
+    const previous = this.lastCommand;
+    if (name === "info")
+      this.#beginsAsClusterTool = argumentCount === 1 && (previous === "NULL" || previous === "auth");
+    else if (name === "cluster|nodes") this.#beginsAsClusterTool &&= previous === "info";
+    this.lastCommand = name;
+  }
+
+  /**
+   * Whether the client has sent only AUTH, INFO and CLUSTER NODES, as `redis-cli --cluster` does. That tool sends its
+   * next command to every master, and keeps the address that it was given instead of the one in the slot map.
+   */
+  get isClusterTool(): boolean {
+    return this.#beginsAsClusterTool && this.lastCommand === "cluster|nodes";
   }
 
   /** Whether the client is connected through a loopback address or a Unix domain socket. */

@@ -65,7 +65,7 @@ export class LocalCommands {
     const isEarly = connection.isWaiting;
     if (isEarly && !(this.isPrompt(command) && this.mayReplyEarly)) return false;
     const before = out.length;
-    connection.state.lastCommand = command.fullName;
+    connection.state.beginLocalCommand(command.fullName, args.count);
     out.observer.onStart(command, args);
     this.#execute(command, args);
     if (isEarly || !connection.isWaiting) out.observer.onEnd(command, args);

@@ -334,10 +334,10 @@ export class ClientRouter implements Routing {
   /** Whether a command such as DBSIZE concerns all shards. Redis Cluster clients add up the replies of all shards. */
   #spansShards({ command }: Placement): boolean {
     if (this.#isRedirected) return false;
-    const { isClusterAware, hasSlotMap } = this.#connection.state;
+    const { isClusterAware, hasSlotMap, isClusterTool } = this.#connection.state;
     if (!isClusterAware || !isSummedByClients(command)) return true;
     const { clusterClients } = this.#parts.server;
-    if (clusterClients.isLegacyMode) return false;
+    if (clusterClients.isLegacyMode || isClusterTool) return false;
     // Only if cluster clients share the client port is a request for the slot map taken as a sign of one.
     return !hasSlotMap || (clusterClients.address !== undefined && clusterClients.arePortsAdvertised);
   }
