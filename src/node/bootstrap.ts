@@ -78,11 +78,9 @@ export async function bootstrap(parts: BootstrapParts): Promise<Binding> {
   let lastLogged = "";
   const found = await poll(clock, { backoff: { minMs: pollMsMin, maxMs: pollMsMax }, isWanted }, async () => {
     const others = [...listed].filter(([id]) => id !== parts.id);
-    const results = await Promise.all(others.map(([id, address]) => askMember(parts, id, address)));
-    for (const one of results) {
-      const binding = bindingOf(parts, one);
-      if (binding !== undefined) return binding;
-    }
+    const results = await untilDecisive(others.map(([id, address]) => askMember(parts, id, address)));
+    const withList = results.find(hasList);
+    if (withList !== undefined) return bindingOf(parts, withList);
     const missing = results.flatMap(({ problem }) => problem ?? []);
     if (missing.length === 0 && isLowest(parts)) return createBinding(parts, results);
     const text = missing.join("; ");
@@ -130,8 +128,20 @@ async function askMember(parts: BootstrapParts, id: NodeId, address: Address): P
   }
 }
 
-function bindingOf(parts: BootstrapParts, { address, hello, who }: PollResult): Binding | undefined {
-  if (hello === undefined || who?.founders === undefined || hello.cluster === "") return undefined;
+/** Resolves with all results, or with the first that has the list, so that an unreachable member delays nothing then. */
+function untilDecisive(polls: readonly Promise<PollResult>[]): Promise<PollResult[]> {
+  const all = Promise.all(polls);
+  return Promise.race([all, ...polls.map((one) => one.then((result) => (hasList(result) ? [result] : all)))]);
+}
+
+/** The answer of a member that already belongs to a cluster. */
+type ListResult = PollResult & { readonly hello: Hello; readonly who: Required<Pick<Who, "founders">> };
+
+function hasList(result: PollResult): result is ListResult {
+  return result.who?.founders !== undefined && result.hello?.cluster !== "";
+}
+
+function bindingOf(parts: BootstrapParts, { address, hello, who }: ListResult): Binding {
   const own = who.founders.find(({ id }) => id === parts.id);
   if (own === undefined || decodeMemberMetadata(own.about)?.incarnation !== parts.incarnation)
     throw new ClusterExistsError(address);
