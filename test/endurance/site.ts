@@ -60,6 +60,7 @@ export const poolLimits: Limits = {
   outputSpareBytes: 65_536,
   etcdSpareBytesMax: 65_536,
   spareReplyBytesMax: 65_536,
+  spareFrameBytesMax: 65_536,
   httpSamplesMax: 2,
   spareSegmentsMax: 0,
 };
