@@ -67,6 +67,18 @@ test("a large collection can be consumed while it is written, if its length is k
   assert.deepEqual(read(Buffer.concat([...all, file.end()])).values, [value, value]);
 });
 
+test("the delimiter of a diskless transfer may follow the checksum, and nothing else", () => {
+  const delimiter = "0123456789abcdef".repeat(3).slice(0, 40);
+  const withTail = (tail: string): Buffer => Buffer.concat([write(), Buffer.from(tail)]);
+  const command = "*1\r\n$29\r\n".padEnd(38, "a").concat("\r\n");
+  for (const pieceBytes of [1, 7, 1_000]) {
+    assert.deepEqual(read(withTail(delimiter), pieceBytes).values, [value, value]);
+    assert.throws(() => read(withTail(delimiter.slice(1)), pieceBytes), /cut off/);
+    for (const tail of [command, `${delimiter}0`, delimiter + command])
+      assert.throws(() => read(withTail(tail), pieceBytes), /continues after its checksum/);
+  }
+});
+
 test("a damaged or truncated file is rejected", () => {
   const file = write();
   for (const end of file.keys()) assert.throws(() => read(file.subarray(0, end)), /cut off/);

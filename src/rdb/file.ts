@@ -6,6 +6,7 @@ import type { ValueSink } from "./value.ts";
  *     "REDIS" and a four-digit version, or "VALKEY" and a three-digit one
  *     (opcode | value type) …      a value type is followed by a key and its value
  *     0xff, CRC-64 of all preceding bytes
+ *     optionally the delimiter of a diskless transfer
  */
 export const codes = {
   /** Metadata that modules have attached to the next key. In Valkey's files, an unfinished slot migration. */
@@ -22,6 +23,17 @@ export const codes = {
   database: 254,
   end: 255,
 } as const;
+
+/**
+ * The number of hexadecimal digits in the delimiter that ends a diskless transfer. `redis-cli --rdb -` leaves it in its
+ * output, because it cannot truncate a pipe.
+ */
+export const delimiterBytes = 40;
+
+/** Whether bytes[from, to) is a delimiter or its beginning. The commands of an AOF never are, because they begin with "*" or "#". */
+export function isDelimiterPrefix(bytes: Buffer, from: number, to: number): boolean {
+  return to - from <= delimiterBytes && /^[0-9a-f]*$/.test(bytes.toString("latin1", from, to));
+}
 
 /** The metadata that an RDB file stores for a key. */
 export interface KeyMetadata {

@@ -1,6 +1,6 @@
 import { limits } from "../base/limits.ts";
 import { Crc64 } from "./crc64.ts";
-import { codes, type FileSink, type KeyMetadata } from "./file.ts";
+import { codes, delimiterBytes, type FileSink, isDelimiterPrefix, type KeyMetadata } from "./file.ts";
 import { RdbInput, readLength, readText, type Steps } from "./input.ts";
 import { skipKeyMetadata, skipModule } from "./module-parts.ts";
 import { readValue } from "./read-value.ts";
@@ -56,12 +56,14 @@ export class RdbReader {
     input.bytes.set(piece, input.end);
     input.end += piece.length;
     if (!this.#isDone) this.#isDone = this.#steps.next().done === true;
-    if (this.#isDone && !this.#isPreamble && input.hasBytes(1))
+    if (this.#isDone && !this.#isPreamble && !isDelimiterPrefix(input.bytes, input.at, input.end))
       input.refuse("the file continues after its checksum, as an AOF does: its last writes would be lost");
   }
 
   end(): void {
-    if (!this.#isDone) this.#input.refuse("the file is cut off");
+    const input = this.#input;
+    const endsInDelimiter = !this.#isPreamble && input.hasBytes(1) && !input.hasBytes(delimiterBytes);
+    if (!this.#isDone || endsInDelimiter) input.refuse("the file is cut off");
   }
 
   /** Discards the consumed input and makes space for `count` more bytes, growing the buffer if necessary. */

@@ -5,6 +5,7 @@ import { systemDisk } from "../../platform/disk/disk-system.ts";
 import { commandNamed } from "../../protocol/commands/table.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import { decodeDump } from "../../rdb/dump.ts";
+import { delimiterBytes, isDelimiterPrefix } from "../../rdb/file.ts";
 import { problemOf } from "../compare.ts";
 import { checkDatabase } from "../databases.ts";
 import { FileCopy } from "../files/file-sinks.ts";
@@ -44,6 +45,7 @@ export class Replay {
     return withFile(systemDisk, path, { mode: "read" }, async (file) => {
       const from = (await hasPreamble(file)) ? await this.#loadPreamble(path, progress) : 0;
       const size = await file.size();
+      if (from > 0 && size - from === delimiterBytes && (await hasDelimiter(file, from))) return undefined;
       const reader = new CommandReader(file, from, size);
       let transaction: Buffer[][] | undefined;
       let complete = from;
@@ -148,6 +150,13 @@ function nameOf([name]: readonly Buffer[]): string {
 }
 
 /** Whether a file begins in the RDB format: with "REDIS" or "VALKEY". */
+/** Whether a delimiter follows the RDB data, as in a base file that `redis-cli --rdb -` has written. */
+async function hasDelimiter(file: ReadableFile, position: number): Promise<boolean> {
+  const bytes = Buffer.alloc(delimiterBytes);
+  await file.read(bytes, 0, delimiterBytes, position);
+  return isDelimiterPrefix(bytes, 0, delimiterBytes);
+}
+
 async function hasPreamble(file: ReadableFile): Promise<boolean> {
   const head = Buffer.alloc(6);
   await file.read(head, 0, head.length, 0);
