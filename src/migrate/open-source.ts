@@ -1,6 +1,6 @@
 import { UsageError } from "../base/errors.ts";
 import { EtcdImport } from "./etcd/etcd-import.ts";
-import { FileImport } from "./files/file-import.ts";
+import { InputImport } from "./files/input-import.ts";
 import { RedisImport } from "./redis/redis-import.ts";
 import type { Source, SourceParts } from "./source.ts";
 
@@ -22,7 +22,7 @@ const servers: Readonly<Record<string, OpenSource>> = {
 /** Opens the source that `parts.name` refers to. Throws `UsageError` for an unsupported URL scheme. */
 export function openSource(parts: SourceParts): Source {
   const scheme = /^([a-z][a-z0-9+.-]*):\/\//i.exec(parts.name)?.[1]?.toLowerCase();
-  if (scheme === undefined) return new FileImport(parts);
+  if (scheme === undefined) return new InputImport(parts);
   const open = Object.hasOwn(servers, scheme) ? servers[scheme] : undefined;
   if (open !== undefined) return open(parts);
   const known = Object.keys(servers).map((name) => `${name}://`);

@@ -39,6 +39,8 @@ export class ImportReport {
   readonly roles: string[] = [];
   /** Intended differences between the source and the cluster. They do not fail the import. */
   readonly notes: string[] = [];
+  /** Reasons why the application may not work with the copy. They do not fail the import. */
+  warnings: readonly string[] = [];
   /** Descriptions of non-key data that was not copied, such as module data. Any entry fails the import. */
   readonly skipped: string[] = [];
   readonly #problems = new Map<string, Problem>();

@@ -77,9 +77,16 @@ async function printReport(report: ImportReport, options: ImportOptions, seconds
     const counts = isVerifying
       ? { same }
       : { copied, again, removed, same, expired, libraries, users, roles };
-    const result = { ...counts, notes, skipped, troubles, seconds: Math.round(seconds * 10) / 10 };
+    const result = {
+      ...counts,
+      notes: [...notes, ...report.warnings],
+      skipped,
+      troubles,
+      seconds: Math.round(seconds * 10) / 10,
+    };
     await write(process.stdout, `${JSON.stringify(result)}\n`);
   } else {
+    for (const warning of report.warnings) await write(process.stderr, `warning: ${warning}\n`);
     for (const line of report.lines) await write(process.stderr, `${line}\n`);
     for (const what of skipped) await write(process.stderr, `not copied: ${visible(what)}\n`);
     const lines = [isVerifying ? compared(report) : summary(report, seconds, options.isFollowing)];

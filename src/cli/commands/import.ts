@@ -32,6 +32,7 @@ export function addImportCommand(program: Command): void {
 const examples = `
 The source is an RDB file, an AOF or its directory, or redis://[USER:PASSWORD@]HOST:PORT[/DATABASE]; rediss:// for TLS.
 An etcd source is a file from etcdctl snapshot save, or etcd://[USER:PASSWORD@]HOST[:PORT]; etcds:// for TLS.
+A file may be compressed with gzip, and - reads standard input.
 If the source is a cluster, specify any of its nodes. To roll back, name kvorum as the source and Redis or Valkey with -c.
 
 Examples:
@@ -41,7 +42,8 @@ Examples:
   kvorum import /var/lib/redis/appendonlydir
   kvorum import snapshot.db
   kvorum import dump.rdb
-  kvorum import dump.rdb --verify`;
+  kvorum import dump.rdb --verify
+  redis-cli -h 10.0.0.5 --rdb - | kvorum import -`;
 
 interface ImportCommandOptions extends Readonly<Record<string, unknown>> {
   readonly verify?: true;

@@ -3,6 +3,7 @@ import { isCode, withFile } from "../../log/file-helpers.ts";
 import { systemDisk } from "../../platform/disk/disk-system.ts";
 import type { FileSink } from "../../rdb/file.ts";
 import { locateAof } from "../aof/locate.ts";
+import { clusterModeWarnings } from "../cluster-mode.ts";
 import { onlyThere } from "../compare.ts";
 import { mirroredDatabases, refusalToEmpty, requireDatabase } from "../databases.ts";
 import { isBoltFile } from "../etcd/bolt-file.ts";
@@ -27,12 +28,18 @@ export class FileImport implements Source {
     this.#parts = parts;
   }
 
-  /**
-   * Copies the file. An RDB file is read in full before the first key is written, because its checksum is at
-   * the end.
-   */
   async copy(): Promise<void> {
-    if ((await this.#importAof("copy")) || (await this.#importEtcd("copy"))) return;
+    const { cluster, report } = this.#parts;
+    const warnings = await clusterModeWarnings(cluster);
+    if (!(await this.#importAof("copy"))) {
+      if (await this.#importEtcd("copy")) return;
+      await this.#copyRdb();
+    }
+    report.warnings = warnings;
+  }
+
+  /** Copies an RDB file. It is read in full before the first key is written, because its checksum is at the end. */
+  async #copyRdb(): Promise<void> {
     const { cluster, report, isMirror, skipsFunctions } = this.#parts;
     const check = new FileCheck();
     await this.#read("checking", check, new InFlightWrites());

@@ -5,6 +5,7 @@ import { ConnectionError, isTransientError } from "../../client/errors.ts";
 import { systemClock } from "../../platform/clock.ts";
 import { visible } from "../../remote/escape.ts";
 import { isUnknownOutcome } from "../cluster-keys.ts";
+import { clusterModeWarnings } from "../cluster-mode.ts";
 import { refusalToEmpty, totalOf } from "../databases.ts";
 import { watchingEvictions } from "../evictions.ts";
 import { MetadataTransfer } from "../redis/metadata-transfer.ts";
@@ -105,7 +106,7 @@ export class FollowImport {
 
   /** Connects to the current primaries and checks them. `attempt` selects one of the source's nodes. */
   async #connect(attempt: number): Promise<ChangeFeed> {
-    const { name, options, cluster } = this.#parts;
+    const { name, options, cluster, report } = this.#parts;
     const watches = [this.#sourceWatch, this.#destinationWatch];
     await Promise.all(watches.map((watch) => watch.refresh()));
     this.#abort.signal.throwIfAborted();
@@ -120,6 +121,8 @@ export class FollowImport {
     await this.#startFeed(source, feed);
     await this.#checkServers();
     await cluster.databases();
+    report.warnings = await clusterModeWarnings(cluster, source.info);
+    this.#warn(report.warnings);
     if (feed.failure !== undefined) throw feed.failure;
     this.#addresses = source.clusterNodes;
     // A replaced kvorum leader answers no linearizable read, so it needs no watch.

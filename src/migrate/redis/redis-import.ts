@@ -1,3 +1,4 @@
+import { clusterModeWarnings } from "../cluster-mode.ts";
 import type { FollowControl } from "../follow/contract.ts";
 import { FollowImport } from "../follow/follow-import.ts";
 import type { Source, SourceParts } from "../source.ts";
@@ -40,6 +41,8 @@ export class RedisImport implements Source {
   async #run(mode: "copy" | "compare"): Promise<void> {
     const metadata = new MetadataTransfer(this.#parts, mode);
     const leases = await metadata.prepare(this.#source);
+    const { cluster, report } = this.#parts;
+    if (mode === "copy") report.warnings = await clusterModeWarnings(cluster, this.#source.info);
     await new KeyTransfer(this.#parts, this.#source, leases)[mode]();
     await metadata.transfer(this.#source, leases);
   }
