@@ -191,16 +191,16 @@ export const nodeList: SettingType<string> = {
   keySeparator: "=",
 };
 
-/** Returns the address of each member by id, or undefined if the list is invalid or repeats an id. */
+/** Returns the address of each member by id, or undefined if the list is invalid or repeats an id. Empty items are ignored. */
 export function parseNodeList(list: string): ReadonlyMap<string, Address> | undefined {
   const nodes = new Map<string, Address>();
-  for (const part of list === "" ? [] : list.split(",")) {
+  for (const part of list.split(",").filter((item) => item.trim() !== "")) {
     const [id = "", ...rest] = part.trim().split("=");
     const parsed = parseAddress(rest.join("="));
     if (!nodeIdPattern.test(id) || parsed === undefined || nodes.has(id)) return undefined;
     nodes.set(id, parsed);
   }
-  return nodes;
+  return nodes.size > 0 || list === "" ? nodes : undefined;
 }
 
 const addressExpected = "HOST:PORT, such as 127.0.0.1:6379 or [::1]:6379";

@@ -174,3 +174,27 @@ test("ETCD_… variables do not change a node that is configured in kvorum's ter
     ["/etcd", "ignored variables that are not options of etcd: ETCD_VERSION"],
   );
 });
+
+test("as in etcd, a list of members may have empty items, and a list of URLs may not", async () => {
+  const list = "a=http://127.0.0.1:2380,b=http://127.0.0.2:2380";
+  for (const sources of [
+    { foreign: `--name a --initial-cluster ${list},` },
+    { foreign: "--name a", environment: { ETCD_INITIAL_CLUSTER: `,${list},,` } },
+    { files: { main: `name: a\ninitial-cluster: >\n  ${list},\n` } },
+  ]) {
+    const { changed, errors } = await configure(sources);
+    assert.deepEqual([changed.cluster, errors], [list.replaceAll("http://", ""), ""]);
+  }
+  const own = await configure({ flags: { cluster: "n1=127.0.0.1:16379,n2=127.0.0.2:16379," } });
+  assert.deepEqual([[...own.config!.place.listed.keys()], own.errors], [["n1", "n2"], ""]);
+  for (const [sources, error] of [
+    [{ flags: { cluster: "," } }, /expected ID=HOST:PORT/],
+    [{ foreign: "--initial-cluster ," }, /expected URLs/],
+    [{ foreign: "--listen-client-urls http://127.0.0.1:2379," }, /expected URLs/],
+    [
+      { foreign: "--initial-cluster a=http://127.0.0.1:2380, --initial-cluster-state existing" },
+      /list the other members/,
+    ],
+  ] as const)
+    assert.match((await configure(sources)).errors, error);
+});

@@ -159,8 +159,10 @@ function advertisedAddress(t: Translation, option: Option, urls: readonly string
 /** Translates the list of members, and returns its option. */
 function translateCluster(t: Translation): Option | undefined {
   const [list, state] = [takeSet(t, "initial-cluster"), takeSet(t, "initial-cluster-state")];
+  // As in etcd, empty items are ignored in this list, but not in lists of URLs.
+  const items = list?.value.split(",").filter((item) => item.trim() !== "") ?? [];
   const joins = t.given.isOn("join", "replica-of");
-  if (state?.value.toLowerCase() === "new" || joins || list?.value.includes(","))
+  if (state?.value.toLowerCase() === "new" || joins || items.length > 1)
     t.report(
       state,
       unneeded("a node joins the cluster of the listed members if they have one, or else founds it"),
@@ -173,7 +175,7 @@ function translateCluster(t: Translation): Option | undefined {
   }
   // etcd repeats a name for each URL of a member.
   const urlsByName = new Map<string, string[]>();
-  for (const member of list.value.split(",")) {
+  for (const member of items.length > 0 ? items : [list.value]) {
     const [name = "", url = ""] = member.trim().split("=");
     urlsByName.set(name, [...(urlsByName.get(name) ?? []), url]);
   }
