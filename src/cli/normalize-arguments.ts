@@ -3,6 +3,8 @@ import { UsageError } from "../base/errors.ts";
 
 /** Commands whose last argument is a command line of another program. */
 const runners: readonly string[] = ["lock", "lease"];
+/** Commands whose first argument may be a configuration file, as that of redis-server. */
+const fileReaders: readonly string[] = ["start", "check"];
 /** Flags whose value redis-server accepts as several arguments, and the arguments that can continue such a value. */
 const listFlags: readonly string[] = ["--client-output-buffer-limit", "--latency-tracking-info-percentiles"];
 const listItem = /^(?:\d|(?:normal|replica|slave|pubsub)$)/i;
@@ -10,7 +12,8 @@ const listItem = /^(?:\d|(?:normal|replica|slave|pubsub)$)/i;
 /**
  * Rewrites arguments that Commander would misread. `-h HOST` becomes `--connect HOST`, for compatibility with
  * redis-cli. `--` is inserted before the command run by `kvorum lock` or `kvorum lease`, so that Commander
- * does not parse its options. Flags of redis-server that kvorum also has are joined with their arguments.
+ * does not parse its options. Flags of redis-server that kvorum also has are joined with their arguments,
+ * and `--config` is inserted before a file that follows `start` or `config check`.
  */
 export function normalizeArguments(program: Command, args: readonly string[]): string[] {
   const words = [...args];
@@ -19,8 +22,10 @@ export function normalizeArguments(program: Command, args: readonly string[]): s
   for (let at = 0; at < words.length && words[at] !== "--"; at++) {
     const word = words[at]!;
     const child = operands === 0 ? childNamed(command, word) : undefined;
-    if (child !== undefined) command = child;
-    else if (isOption(word)) {
+    if (child !== undefined) {
+      command = child;
+      if (fileReaders.includes(word) && takesValue(child, "--config")) insertConfigFlag(words, at + 1);
+    } else if (isOption(word)) {
       if (word === "-h") words[at] = meaningOfH(command, words[at + 1]);
       if (takesValue(command, "--config")) joinRedisArguments(words, at);
       if (takesValue(command, words[at]!)) at++;
@@ -28,6 +33,14 @@ export function normalizeArguments(program: Command, args: readonly string[]): s
       return words.toSpliced(at, 0, "--");
   }
   return words;
+}
+
+/** Inserts `--config` if the word at `at` is not a flag. Throws `UsageError` if a flag names a file too. */
+function insertConfigFlag(words: string[], at: number): void {
+  if (words[at]?.startsWith("-") !== false) return;
+  if (words.some((word) => /^--config(?:-file)?(?:=|$)/.test(word)))
+    throw new UsageError("there are two configuration files: omit the first argument, or --config");
+  words.splice(at, 0, "--config");
 }
 
 /** Rewrites the flag at `at` if it is written in a way that only redis-server understands. */

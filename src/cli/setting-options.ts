@@ -102,7 +102,8 @@ function programOf(command: Command): Command {
 /** Returns the error for an argument that no program knows, in the format of Commander's own errors. */
 function unknownArgument(word: string, { options }: Command): string {
   // The word is not shown, because it may be the second half of an unquoted password.
-  if (!word.startsWith("-")) return "error: too many arguments; a configuration file goes after --config";
+  if (!word.startsWith("-"))
+    return "error: too many arguments; a configuration file goes after --config, or before all flags";
   const flag = word.replace(/=.*/s, "");
   const meant = nearestName(
     flag.replace(/^--?/, ""),

@@ -12,7 +12,9 @@ import { redis, startRedisFrom } from "../support/redis-server.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { configure } from "../support/settings.ts";
+import { reserveSubnet } from "../support/subnet.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
+import { poll } from "../support/until.ts";
 
 const etcd = requireProgram("etcd");
 const etcdctl = requireProgram("etcdctl");
@@ -115,11 +117,27 @@ test("a node starts from a redis.conf and flags of Redis, on all addresses of bi
       "3",
     ]);
   }
-  const { code, stderr } = await runKvorum(["config", "check", path]);
+  const { code, stderr } = await runKvorum(["config", "check", "--memory", path]);
   assert.equal(code, 2);
   assert.match(stderr, /a configuration file goes after --config/);
   const stray = await runKvorum(["config", "check", "--save", "", "--requirepass", "two", "words"]);
   assert.match(stray.stderr, /^kvorum: too many arguments/);
+});
+
+test("a file may be the first argument, as for redis-server", async (t) => {
+  using folder = new TemporaryFolder();
+  const options = { directory: folder.path };
+  const host = `${reserveSubnet()}.1`;
+  writeFileSync(join(folder.path, "redis.conf"), `bind ${host}\nport 6000\ntimeout 77\n`);
+  const node = startKvorum(["start", "redis.conf", "--port", "7000", "--shards", "2"], options);
+  t.after(() => node.stop());
+  for (const port of [7000, 7001]) {
+    using client = await poll(() => RawClient.connect(port, host).catch(() => undefined));
+    assert.deepEqual(await client.call("CONFIG", "GET", "timeout"), ["timeout", "77"]);
+  }
+  assert.match((await runKvorum(["config", "check", "redis.conf"], options)).stdout, /is valid.*:6000/);
+  const twice = await runKvorum(["start", "redis.conf", "--config", "other.conf"], options);
+  assert.match(twice.stderr, /two configuration files/);
 });
 
 test("flags that kvorum shares with redis-server may be written as for redis-server", async (t) => {

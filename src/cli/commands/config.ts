@@ -17,10 +17,11 @@ export function addConfigCommand(program: Command, addOptions: (command: Command
     .addHelpText("after", "\nExample:\n  KVORUM_TIMEOUT=60 kvorum config --config kvorum.yaml")
     .action((options: { json?: true }, command: Command) => print(command, options.json === true));
   addOptions(config.command("check"))
+    .usage("[FILE] [options]")
     .description("Validate a configuration and list all problems, without starting a node")
     .addHelpText(
       "after",
-      "\nExamples:\n  kvorum config check --memory --config kvorum.yaml\n  kvorum config check --config /etc/redis/redis.conf",
+      "\nExamples:\n  kvorum config check --memory --config kvorum.yaml\n  kvorum config check /etc/redis/redis.conf",
     )
     .action((_options: unknown, command: Command) => check(command));
 }

@@ -46,10 +46,11 @@ export function addStartCommand(program: Command, addOptions: (command: Command)
         "exit with this code instead of 1 if the node is no longer a member of its cluster",
       ).env("KVORUM_REMOVED_EXIT_CODE"),
     )
+    .usage("[FILE] [options]")
     .description("Run one node, or with --shards this machine's member of each shard")
     .addHelpText(
       "after",
-      "\nExamples:\n  kvorum start --data ./data/n1\n  kvorum start --memory --listen 127.0.0.1:7000\n  kvorum start --shards 4\n\nDurations also accept a unit, as in 1m. For complete configurations, see docs/operations/production.md.",
+      "\nExamples:\n  kvorum start --data ./data/n1\n  kvorum start --memory --listen 127.0.0.1:7000\n  kvorum start --shards 4\n  kvorum start redis.conf --port 7000\n\nDurations also accept a unit, as in 1m. For complete configurations, see docs/operations/production.md.",
     )
     .action((_options: unknown, command: Command) =>
       start(command).then(
