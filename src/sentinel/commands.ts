@@ -32,6 +32,7 @@ export class SentinelCommands {
         logObject: "sentinel",
         notANumber: unsupportedProtocol,
         notAuthenticated: noAuth,
+        isOptional: !host.server.settings.sentinelAuth,
         describe: () => ({ mode: "sentinel" }),
       }),
       ping: promptConnectionHandlers.ping!,

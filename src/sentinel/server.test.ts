@@ -49,3 +49,58 @@ test("login-timeout applies to the Redis port and the Sentinel port", async (t) 
     await silent.rest();
   }
 });
+
+const open = { requirepass: "secret", sentinelAuth: false };
+const noAuth = "-NOAUTH Authentication required.";
+const findMaster = ["SENTINEL", "GET-MASTER-ADDR-BY-NAME", "a"] as const;
+
+test("discovery needs the password by default", async (t) => {
+  const [, sentinelPort] = await start(t, { requirepass: "secret" });
+  using client = await RawClient.connect(sentinelPort);
+  assert.match(String(await client.call("AUTH", "default", "wrong")), /^-WRONGPASS/);
+  for (const words of [findMaster, ["HELLO", "2"], ["SUBSCRIBE", "+switch-master"]])
+    assert.equal(await client.call(...words), noAuth);
+});
+
+test("sentinel-auth no opens discovery without a login timeout, and nothing else", async (t) => {
+  const [port, sentinelPort] = await start(t, { ...open, loginMsMax: 1 });
+  using client = await RawClient.connect(sentinelPort);
+  // A later connection to the Redis port times out.
+  using silent = await RawClient.connect(port);
+  await silent.rest();
+  assert.deepEqual(await client.call(...findMaster), ["127.0.0.1", String(port)]);
+  for (const line of [
+    "SENTINEL FAILOVER a",
+    "SENTINEL SET a quorum 1",
+    "GET key",
+    "CONFIG GET *",
+    "ACL LIST",
+    "CLIENT LIST",
+    "PUBLISH a b",
+  ])
+    assert.match(String(await client.call(...line.split(" "))), /^-ERR /, line);
+});
+
+test("sentinel-auth no accepts valid credentials, and counts each wrong guess", async (t) => {
+  const [port, sentinelPort] = await start(t, open);
+  using client = await RawClient.connect(sentinelPort);
+  assert.match(String(await client.call("AUTH", "wrong")), /without any password configured/);
+  assert.equal(await client.call("AUTH", "secret"), "OK");
+  using admin = await RawClient.connect(port);
+  assert.equal(await admin.call("GET", "key"), noAuth);
+  await admin.call("AUTH", "secret");
+  assert.match(String(await admin.call("INFO", "stats")), /acl_access_denied_auth:1\r/);
+});
+
+test("sentinel-auth no limits the subscriptions of a client until it authenticates", async (t) => {
+  const [, sentinelPort] = await start(t, open);
+  using client = await RawClient.connect(sentinelPort);
+  const subscribe = Array.from({ length: 200 }, (_, i) => ["SUBSCRIBE", `+event-${i}`]);
+  assert.equal(await client.call("AUTH", "default", "wrong"), "OK");
+  const replies = await client.pipeline(subscribe);
+  assert.deepEqual([replies[100], replies[199]], [["subscribe", "+event-100", 101], noAuth]);
+  assert.deepEqual(await client.call("PING"), ["pong", ""]);
+  using known = await RawClient.connect(sentinelPort);
+  await known.call("HELLO", "2", "AUTH", "default", "secret");
+  assert.deepEqual((await known.pipeline(subscribe))[199], ["subscribe", "+event-199", 200]);
+});

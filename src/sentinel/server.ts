@@ -132,7 +132,9 @@ export class SentinelServer implements SentinelHost {
   #accept(stream: Stream): Connection {
     const connection = this.server.connect(this.#port, stream);
     this.#connections.add(connection);
-    const refusal = this.#guard.enter(stream, () => this.server.access.isUnauthenticated(connection.state));
+    const { settings, access } = this.server;
+    const mustLogIn = (): boolean => settings.sentinelAuth && access.isUnauthenticated(connection.state);
+    const refusal = this.#guard.enter(stream, mustLogIn);
     if (refusal !== "") {
       connection.out.error(refusal);
       connection.close("whenSent");

@@ -104,6 +104,11 @@ export const clientLimits = {
    * on remembered hosts are disconnected when this node loses leadership.
    */
   sentinelAskersMax: 10_000,
+  /**
+   * The memory of subscriptions at which an unauthenticated Sentinel client cannot add more. It is enough for about 120,
+   * which exceeds the number of Sentinel's event channels.
+   */
+  unauthenticatedSubscriptionBytesMax: 65_536, // 64 KiB
   /** Maximum number of Pub/Sub subscriptions on a node, across all clients. They use about 512 MiB. */
   subscriptionsMax: 1_000_000,
   /**

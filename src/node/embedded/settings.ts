@@ -90,6 +90,11 @@ export interface NodeSettings {
    */
   readonly sentinelName?: OptionValue<"sentinelName">;
   /**
+   * `sentinel-auth MODE`: whether Sentinel clients must authenticate if Redis clients must; no: anyone may
+   * discover the members
+   */
+  readonly sentinelAuth?: OptionValue<"sentinelAuth">;
+  /**
    * `data DIR`: directory for the log and snapshots; without it, they are in memory and are lost when the
    * node stops
    */

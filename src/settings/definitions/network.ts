@@ -164,4 +164,11 @@ export class NetworkSettings {
     placeholder: "NAME",
     help: "master name by which Sentinel clients ask for the leader",
   };
+  readonly sentinelAuth: Definition<boolean> = {
+    name: "sentinel-auth",
+    type: types.yesOrNo,
+    default: "yes",
+    scope: "start",
+    help: "whether Sentinel clients must authenticate if Redis clients must; no: anyone may discover the members",
+  };
 }

@@ -15,6 +15,11 @@ export interface LoginDialect {
   readonly notANumber: string;
   /** The error of HELLO for a client that is not authenticated. */
   readonly notAuthenticated: string;
+  /**
+   * Whether clients need not authenticate. They then get the replies of a Redis without a password, except that valid
+   * credentials are accepted too.
+   */
+  readonly isOptional?: boolean;
   /** The fields of the HELLO reply that describe the server. */
   describe(server: ServerContext, state: ClientContext["state"]): Readonly<Record<string, string>>;
 }
@@ -53,13 +58,23 @@ const noPassword =
 function auth(client: ClientContext, args: Arguments, dialect: LoginDialect): void {
   const { out, server } = client;
   const name = args.count === 2 ? defaultUser : args.text(1);
+  const rejection = dialect.isOptional && args.count === 2 ? noPassword : rejectionOf(name, dialect);
   if (args.count > 3) out.error(syntaxError);
   else if (args.count === 2 && !server.access.needsPassword) out.error(noPassword);
   else
-    answer(client, logIn(client, name, args.copyOf(args.count - 1), dialect), (problem) => {
+    answer(client, logIn(client, name, args.copyOf(args.count - 1), dialect, rejection), (problem) => {
       if (problem === "") out.ok();
       else out.error(problem);
     });
+}
+
+/** Returns the error for a wrong password, or "" if the client continues without being authenticated. */
+function rejectionOf(name: string, { isOptional }: LoginDialect): string {
+  return isOptional && name === defaultUser ? "" : wrongPassword;
+}
+
+function mustLogIn({ server, state }: ClientContext, { isOptional }: LoginDialect): boolean {
+  return !isOptional && server.access.isUnauthenticated(state);
 }
 
 /** Calls `write` with the result, immediately or when its promise settles. */
@@ -86,7 +101,8 @@ function logIn(
   client: ClientContext,
   name: string,
   password: Buffer,
-  { logObject }: LoginDialect,
+  dialect: LoginDialect,
+  rejection: string = rejectionOf(name, dialect),
 ): string | Promise<string> {
   const { access } = client.server;
   const caller = access.callerOf(client.state);
@@ -95,8 +111,8 @@ function logIn(
   const result = access.logins.check(caller, name, password);
   const applyResult = (isRight: boolean): string => {
     if (isRight) access.logIn(client.state, name, password);
-    else access.logDenial(client, "auth", logObject ?? client.state.lastCommand.toUpperCase(), name);
-    return isRight ? "" : wrongPassword;
+    else access.logDenial(client, "auth", dialect.logObject ?? client.state.lastCommand.toUpperCase(), name);
+    return isRight ? "" : rejection;
   };
   return typeof result === "boolean" ? applyResult(result) : result.then(applyResult);
 }
@@ -115,7 +131,7 @@ function hello(client: ClientContext, args: Arguments, dialect: LoginDialect): v
   }
   answer(client, applyOptions(client, args, dialect), (problem) => {
     if (problem !== "") out.error(problem);
-    else if (server.access.isUnauthenticated(state)) out.error(dialect.notAuthenticated);
+    else if (mustLogIn(client, dialect)) out.error(dialect.notAuthenticated);
     else {
       out.protocol = protocol;
       // RESP2 has no push messages.
@@ -150,8 +166,7 @@ function applyOptions(
     }
   }
   const setName = (problem: string): string => {
-    const { server, state } = client;
-    if (problem === "" && name !== undefined && !server.access.isUnauthenticated(state)) state.name = name;
+    if (problem === "" && name !== undefined && !mustLogIn(client, dialect)) client.state.name = name;
     return problem;
   };
   const result = userAt === 0 ? "" : logIn(client, args.text(userAt), args.copyOf(userAt + 1), dialect);
