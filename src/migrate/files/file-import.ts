@@ -29,13 +29,13 @@ export class FileImport implements Source {
   }
 
   async copy(): Promise<void> {
-    const { cluster, report } = this.#parts;
-    const warnings = await clusterModeWarnings(cluster);
     if (!(await this.#importAof("copy"))) {
       if (await this.#importEtcd("copy")) return;
       await this.#copyRdb();
     }
-    report.warnings = warnings;
+    const { cluster, report } = this.#parts;
+    // The copy is complete, so a lost connection must not fail it.
+    report.warnings = await clusterModeWarnings(cluster).catch(() => []);
   }
 
   /** Copies an RDB file. It is read in full before the first key is written, because its checksum is at the end. */
