@@ -15,6 +15,7 @@ import type { Clock } from "../clock.ts";
 import { trashPrefix } from "./disk.ts";
 import { noTrash, type Trash } from "./trash.ts";
 import { unlinkUnshared } from "./unlink-unshared.ts";
+import { volumeSpace } from "./volume-space.ts";
 
 /** The type that statfs reports for ext4. Other file systems may have readers that the kernel does not know. */
 const ext4 = 0xef53;
@@ -102,8 +103,7 @@ class SystemTrash implements Trash {
   }
 
   async #hasSpace(): Promise<boolean> {
-    const { bavail, bsize } = await statfs(this.#directory);
-    return bavail * bsize >= limits.trashFreeBytesMin;
+    return (await volumeSpace(this.#directory)).freeBytes >= limits.trashFreeBytesMin;
   }
 
   async #free(folder: string): Promise<void> {
