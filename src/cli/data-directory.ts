@@ -1,6 +1,8 @@
 import { KvorumError } from "../base/errors.ts";
 import { isCode } from "../log/file-helpers.ts";
+import type { Disk } from "../platform/disk/disk.ts";
 import { systemDisk } from "../platform/disk/disk-system.ts";
+import { diskForOwnerOf } from "../platform/disk/owner-disk.ts";
 
 /**
  * Runs `task` while holding the data directory's lock, so that no node can open it. The lock is read-only
@@ -9,12 +11,13 @@ import { systemDisk } from "../platform/disk/disk-system.ts";
 export async function withDirectory<T>(
   directory: string,
   isRepair: boolean,
-  task: () => Promise<T>,
+  task: (disk: Disk) => Promise<T>,
 ): Promise<T> {
   await assertDirectoryExists(directory);
-  const lock = await systemDisk.lock(directory, { isReadOnly: !isRepair });
+  const disk = isRepair ? await diskForOwnerOf(directory) : systemDisk;
+  const lock = await disk.lock(directory, { isReadOnly: !isRepair });
   try {
-    return await task();
+    return await task(disk);
   } finally {
     await lock.release();
   }

@@ -202,11 +202,11 @@ async function shardDirectories(files: readonly string[]): Promise<string[]> {
 
 /** Rejects if a running node uses the directory, because files that are being written cannot be checked reliably. */
 function checkMember(directory: string, isRepair: boolean): Promise<DirectoryReport> {
-  return withDirectory(directory, isRepair, async () => {
+  return withDirectory(directory, isRepair, async (disk) => {
     const before = await scan(directory);
     const { torn } = before.log;
     if (!isRepair || torn === undefined || before.log.isDamaged) return before;
-    await zeroTornTail(systemDisk, torn);
+    await zeroTornTail(disk, torn);
     await write(process.stderr, `kvorum: cut ${torn.endOffset - torn.offset} bytes of ${torn.file}\n`);
     return scan(directory);
   });

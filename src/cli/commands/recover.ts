@@ -3,8 +3,8 @@ import { type Command, Option } from "commander";
 import { KvorumError, UsageError } from "../../base/errors.ts";
 import type { SnapshotMeta } from "../../log/snapshots/snapshot-file.ts";
 import { systemClock } from "../../platform/clock.ts";
-import { systemDisk } from "../../platform/disk/disk-system.ts";
 import { expandPath } from "../../platform/disk/files.ts";
+import { diskForOwnerOf } from "../../platform/disk/owner-disk.ts";
 import { systemRandom } from "../../platform/random.ts";
 import { Survivor, type SurvivorInfo } from "../../replica/snapshots/survivor.ts";
 import { assertDirectoryExists } from "../data-directory.ts";
@@ -66,9 +66,10 @@ async function recover({ data, forceNewCluster, yes, json }: RecoverOptions): Pr
 }
 
 async function open(directory: string): Promise<Survivor> {
+  const disk = await diskForOwnerOf(directory);
   const bar = await progressBar("reading");
   return Survivor.open({
-    disk: systemDisk,
+    disk,
     clock: systemClock,
     random: systemRandom,
     directory,

@@ -15,8 +15,8 @@ import {
   restoreShards,
 } from "../../log/check/restore-shards.ts";
 import { systemClock } from "../../platform/clock.ts";
-import { systemDisk } from "../../platform/disk/disk-system.ts";
 import { expandPath } from "../../platform/disk/files.ts";
+import { diskForOwnerOf } from "../../platform/disk/owner-disk.ts";
 import { systemRandom } from "../../platform/random.ts";
 import { isS3 } from "../../platform/s3/location.ts";
 import { repeated } from "../log-options.ts";
@@ -81,7 +81,7 @@ async function restore(path: string, command: RestoreCommandOptions): Promise<vo
   const { source, files: listed } = location;
   const progress = new BackupProgress();
   const options = {
-    disk: systemDisk,
+    disk: await diskForOwnerOf(data),
     clock: systemClock,
     random: systemRandom,
     directory: data,

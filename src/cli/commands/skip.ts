@@ -10,7 +10,7 @@ import { startupError } from "../../log/fault.ts";
 import { readSnapshotMeta } from "../../log/snapshots/snapshot-file.ts";
 import { snapshotNames } from "../../log/snapshots/snapshots.ts";
 import { scanLog } from "../../log/wal/scan.ts";
-import { systemDisk as disk } from "../../platform/disk/disk-system.ts";
+import type { Disk } from "../../platform/disk/disk.ts";
 import { expandPath } from "../../platform/disk/files.ts";
 import { withDirectory } from "../data-directory.ts";
 import { write } from "../print/output.ts";
@@ -48,14 +48,14 @@ async function skip({ data, entry, term, command }: SkipOptions): Promise<void> 
     term: positive("--term", term),
     position: positive("--command", command),
   };
-  await write(process.stdout, `${await withDirectory(data, true, () => record(data, skipped))}\n`);
+  await write(process.stdout, `${await withDirectory(data, true, (disk) => record(disk, data, skipped))}\n`);
 }
 
 /**
  * Validates the command's position against the member's log and adds it to the member's skip list. Resolves
  * with the message to print.
  */
-async function record(directory: string, skipped: SkippedCommand): Promise<string> {
+async function record(disk: Disk, directory: string, skipped: SkippedCommand): Promise<string> {
   const { index, position } = skipped;
   const identity = await readIdentity(disk, directory);
   if (identity === undefined) throw new KvorumError("ERR", `${directory} is not a data directory`);
@@ -64,12 +64,12 @@ async function record(directory: string, skipped: SkippedCommand): Promise<strin
   );
   const what = `command ${position} of entry ${index}`;
   if (isRecorded) return `${identity.nodeId} already skips ${what}`;
-  if ((await snapshotIndex(directory)) >= index)
+  if ((await snapshotIndex(disk, directory)) >= index)
     throw new KvorumError(
       "ERR",
       `nothing was changed: the snapshot of ${identity.nodeId} already includes entry ${index}, so this member does not apply it again`,
     );
-  const name = await nameInLog(directory, skipped);
+  const name = await nameInLog(disk, directory, skipped);
   await addSkipped(disk, directory, skipped);
   return name === undefined
     ? `${identity.nodeId} does not have entry ${index} of term ${skipped.term}; it will skip command ${position} when it receives the entry`
@@ -77,7 +77,7 @@ async function record(directory: string, skipped: SkippedCommand): Promise<strin
 }
 
 /** Returns the index of the last log entry in the newest snapshot, or 0 if there is no snapshot. */
-async function snapshotIndex(directory: string): Promise<number> {
+async function snapshotIndex(disk: Disk, directory: string): Promise<number> {
   const folder = join(directory, "snapshots");
   const [newest] = await snapshotNames(disk, folder);
   return newest === undefined ? 0 : (await readSnapshotMeta(disk, join(folder, newest))).index;
@@ -88,6 +88,7 @@ async function snapshotIndex(directory: string): Promise<number> {
  * `KvorumError` if the entry has no command at that position.
  */
 async function nameInLog(
+  disk: Disk,
   directory: string,
   { index, term, position }: SkippedCommand,
 ): Promise<string | undefined> {
