@@ -15,6 +15,8 @@ test("the address for cluster clients follows from the client address, unless th
     [{ shards: "0" }, undefined],
     [{ redirect: "moved" }, undefined],
     [{ "redis-mode": "standalone" }, undefined],
+    [{ "redis-mode": "standalone", "cluster-client-announce": "host:7101" }, undefined],
+    [{ "redis-mode": "standalone", "cluster-client-announce": "host:7101", shards: "0" }, "host:7101"],
   ];
   for (const [flags, expected] of cases) {
     const plan = clusterClientPlanOf(

@@ -55,8 +55,9 @@ test("the chart's monitor has the job of the alerts, and reads only secrets that
     assert.ok(texts.get("values.yaml")!.includes(`\`${key}\``), key);
 });
 
-test("members of the Compose file announce their published ports for etcd and HTTP", () => {
+test("members of the Compose file announce their published ports", () => {
   const text = texts.get("compose.yaml");
+  assert.deepEqual(found(text, /CLIENT_ANNOUNCE: "(.*)"/g), found(text, /"([\d.]+:\d+):11934"/g));
   assert.deepEqual(found(text, /ETCD_ANNOUNCE: "(.*)"/g), found(text, /"([\d.]+:\d+):2379"/g));
   assert.deepEqual(found(text, /HTTP_ANNOUNCE: "(.*)"/g), found(text, /"([\d.]+:\d+):8379"/g));
 });

@@ -27,6 +27,8 @@ const debianPackages = {
   pg_ctl: "postgresql",
   haproxy: "haproxy",
   nginx: "nginx-light",
+  "systemd-analyze": "systemd",
+  "docker-compose": "docker-compose",
   bwrap: "bubblewrap",
   ruby: "ruby",
   sidekiq: "ruby-sidekiq",

@@ -3,6 +3,7 @@ import { limits } from "../../base/limits.ts";
 import { hasLegacySplit } from "../../engine/state/shard/shard-state.ts";
 import { sleep } from "../../platform/clock.ts";
 import { homeShard } from "../../protocol/shard-map.ts";
+import type { ServerSettings } from "../../settings/settings.ts";
 import type { ClientPort } from "../client-port.ts";
 import type { ServerContext } from "../context.ts";
 
@@ -10,6 +11,14 @@ export interface ClusterClientPlan {
   readonly listen: Address;
   /** The parts of the advertised address that differ from the listen address. */
   readonly announce: Partial<Address>;
+}
+
+/**
+ * Whether the port for cluster clients is a published port: a second client port for clients in another network,
+ * such as the host of a container. They are given the members' addresses for this port instead of `announce`.
+ */
+export function isPublishedPort(settings: Pick<ServerSettings, "clusterClientAnnounce" | "shards">): boolean {
+  return Boolean(settings.clusterClientAnnounce) && !settings.shards;
 }
 
 /**
@@ -46,6 +55,12 @@ export class ClusterClients {
   get isPortRecommended(): boolean {
     const { redirect, redisMode } = this.#server.settings;
     return this.isLegacyMode && redirect === "forward" && redisMode === "cluster";
+  }
+
+  /** See `isPublishedPort`. */
+  get isPublished(): boolean {
+    const { replica, settings } = this.#server;
+    return isPublishedPort(settings) && !replica.store.shard.isSharded;
   }
 
   /** Whether the slot map and MOVED name the members' ports for cluster clients. */

@@ -1,10 +1,11 @@
 import { formatAddress } from "../../base/address.ts";
+import type { PortRules } from "../connection/client-state.ts";
 import type { ServerContext } from "../context.ts";
 import { topologyOf } from "./topology.ts";
 
-/** HOST:PORT where clients reach the leader; "" if no leader is known. */
-export function leaderAddress(server: ServerContext): string {
-  const topology = topologyOf(server);
+/** HOST:PORT where the clients of `port` reach the leader; "" if no leader is known. */
+export function leaderAddress(server: ServerContext, port: PortRules): string {
+  const topology = topologyOf(server, port);
   if (topology?.leader === undefined) return "";
   const { leader, self } = topology;
   if (leader.client !== undefined) return formatAddress(leader.client);

@@ -3,6 +3,7 @@ import { type Address, isWildcardHost, parseAddress } from "../../base/address.t
 import { decodeMemberMetadata } from "../../peers/member-metadata.ts";
 import type { Member } from "../../raft/configuration.ts";
 import type { NodeStatus, PeerStatus } from "../../raft/raw-node.ts";
+import type { PortRules } from "../connection/client-state.ts";
 import type { ServerContext } from "../context.ts";
 
 /**
@@ -69,11 +70,11 @@ const tickMs = 10;
  */
 const silentMsMax = 1_000;
 
-/** The current topology; undefined while the node is loading. */
-export function topologyOf(server: ServerContext): Topology | undefined {
+/** The current topology, with the addresses for the clients of `port`; undefined while the node is loading. */
+export function topologyOf(server: ServerContext, port?: PortRules): Topology | undefined {
   const { replica, parts } = server;
   const { status } = replica;
-  if (status !== undefined) return topologyFrom(server, status);
+  if (status !== undefined) return topologyFrom(server, status, port);
   return replica.persistence === undefined ? aloneInMemory(server, parts.nodeId) : undefined;
 }
 
@@ -81,8 +82,8 @@ export function topologyOf(server: ServerContext): Topology | undefined {
  * The topology that INFO, HELLO, ROLE and CLUSTER show. With `redis-mode standalone`, every member is a master
  * without replicas, even while it is loading or has no leader.
  */
-export function redisTopologyOf(server: ServerContext): Topology | undefined {
-  const topology = topologyOf(server);
+export function redisTopologyOf(server: ServerContext, port?: PortRules): Topology | undefined {
+  const topology = topologyOf(server, port);
   if (server.settings.redisMode === "cluster") return topology;
   const { term, self } = topology ?? aloneInMemory(server, server.parts.nodeId);
   return { isCluster: false, hasClusterCommands: false, term, self, leader: self, members: [self] };
@@ -99,11 +100,14 @@ export function replicationId({ parts }: ServerContext): string {
   return clusterId === "" ? parts.runId : sha1(clusterId);
 }
 
-function topologyFrom(server: ServerContext, status: NodeStatus): Topology {
+function topologyFrom(server: ServerContext, status: NodeStatus, port: PortRules | undefined): Topology {
   const { id, term, leaderId, configuration } = status;
   const members = configuration.members
     .filter((member) => !addressesOf(member).isSplitLearner)
-    .map((member) => memberInfo(server, status, member));
+    .map((member) => memberInfo(server, status, member))
+    .map((member) =>
+      port?.isPublished ? { ...member, client: member.clusterClient ?? member.client } : member,
+    );
   const self =
     members.find((member) => member.id === id) ??
     memberInfo(server, status, { id, isVoter: false, about: "" });

@@ -24,6 +24,8 @@ export interface PortRules {
   readonly neverRedirects?: boolean;
   /** Whether this is the port for Redis Cluster clients. */
   readonly isForClusterClients?: boolean;
+  /** Whether this is the published port (see `isPublishedPort`), whose clients reach all members at theirs. */
+  readonly isPublished?: boolean;
   readonly ignoresIdleTimeout?: boolean;
   /** Set if the connection is a link, over which another member forwards commands. */
   readonly link?: LinkReceiver;

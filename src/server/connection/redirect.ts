@@ -33,7 +33,7 @@ export function redirection(client: ClientContext, command: Command, args: Argum
   const isLocalRead =
     !command.isLogged && state.transaction === undefined && request.readMode !== "linearizable";
   if (isLocalRead && !server.clusterClients.isLeaving) return "";
-  const { leader, self } = topologyOf(server) ?? {};
+  const { leader, self } = topologyOf(server, state.port) ?? {};
   if (leader?.client === undefined || leader === self) return "";
   const { host, port } = server.clusterClients.addressOf(leader)!;
   return `MOVED ${slot} ${host}:${port}`;

@@ -108,7 +108,7 @@ export class TextProtocol {
     if ((verb !== "SET" && verb !== "DELETE") || !forwardsWrites(server)) return false;
     // No leader has all keys of a sharded cluster, so the command is routed like that of a Redis client.
     if (server.access.isUnauthenticated(state) || server.replica.store.shard.isSharded) return false;
-    const leader = leaderAddress(server);
+    const leader = leaderAddress(server, state.port);
     out.raw(textLine(leader === "" ? "ERROR no leader" : `NOT_LEADER leader=${leader}`));
     return true;
   }
@@ -141,7 +141,7 @@ export class TextProtocol {
     } else if (verb === "STATUS") {
       out.raw(textLine(statusLine(server)));
     } else {
-      const leader = leaderAddress(server);
+      const leader = leaderAddress(server, this.#connection.state.port);
       out.raw(textLine(leader === "" ? "NO_LEADER" : `LEADER ${leader}`));
     }
   }

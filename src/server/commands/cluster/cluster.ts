@@ -56,7 +56,7 @@ type ClusterHandler = (
 /** Wraps a handler so that a standalone node replies with Redis' "cluster support disabled" error. */
 export function requiringCluster(handler: ClusterHandler): LocalHandler {
   return (connection, args, command) => {
-    const topology = redisTopologyOf(connection.server);
+    const topology = redisTopologyOf(connection.server, connection.state.port);
     if (topology?.hasClusterCommands) handler(connection, topology, args, command);
     else connection.out.error(noCluster);
   };
@@ -111,7 +111,8 @@ function withMasters(write: (out: ReplyWriter, shards: readonly RedisShard[]) =>
 function afterElection(write: (connection: ClientContext, map: SlotMap) => void): LocalHandler {
   return requiringCluster((connection, first) => {
     const { late, server, mayAnswerLater } = connection;
-    const current = (): SlotMap | undefined => slotMapOf(server, redisTopologyOf(server) ?? first);
+    const current = (): SlotMap | undefined =>
+      slotMapOf(server, redisTopologyOf(server, connection.state.port) ?? first);
     const answer = (map: SlotMap | undefined = current()): void => {
       if (map === undefined) connection.out.error(noSlots);
       else write(connection, map);

@@ -12,6 +12,7 @@ import type { NodeStatus } from "../../../raft/raw-node.ts";
 import type { Administration } from "../../../replica/contract.ts";
 import { leaderAddress, roleOf } from "../../cluster/node-status.ts";
 import { unreadiness } from "../../cluster/readiness.ts";
+import type { PortRules } from "../../connection/client-state.ts";
 import type { ClientContext, HealthView, LocalHandler } from "../../context.ts";
 import { errorOf, syntaxError } from "../parsing.ts";
 
@@ -115,9 +116,9 @@ function administer(connection: ClientContext, work: (admin: Administration) => 
  * The error reply for a failed change. NOT_LEADER names the leader's address, since clients do not know
  * member IDs.
  */
-function errorReplyOf(failure: Error, { server }: ClientContext): string {
+function errorReplyOf(failure: Error, { server, state }: ClientContext): string {
   if (!(failure instanceof KvorumError) || failure.code !== "NOT_LEADER") return errorOf(failure);
-  const leader = leaderAddress(server);
+  const leader = leaderAddress(server, state.port);
   return leader === "" ? "CLUSTERDOWN no leader is known, try again" : `NOT_LEADER leader=${leader}`;
 }
 
@@ -178,13 +179,15 @@ function status({ out, server, state: client }: ClientContext, args: Arguments):
   out.bulkText("members");
   out.array(members.length);
   const lags = administration?.lags ?? new Map();
-  for (const member of members) writeMember(out, member, state!, lags.get(member.id), parts.health);
+  for (const member of members)
+    writeMember(out, member, client.port, state!, lags.get(member.id), parts.health);
   writeAlarms(out, parts.health?.alarmsOf(parts.nodeId));
 }
 
 function writeMember(
   out: ReplyWriter,
   { id, isVoter, about }: Member,
+  { isPublished }: PortRules,
   { peers }: NodeStatus,
   lag: { readonly entries: number; readonly bytes: number; readonly ms: number } | undefined,
   health: HealthView | undefined,
@@ -194,7 +197,7 @@ function writeMember(
   const fields: [string, string | number][] = [
     ["id", id],
     ["kind", isVoter ? "voter" : "learner"],
-    ["client", known?.client ?? ""],
+    ["client", (isPublished ? known?.clusterClient : undefined) ?? known?.client ?? ""],
     ["peer", known?.peer ?? ""],
     ["awaited", known?.incarnation === "" ? 1 : 0],
   ];

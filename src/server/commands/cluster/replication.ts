@@ -8,8 +8,8 @@ import { notAnInteger, timeoutProblem } from "../parsing.ts";
 export const replicationHandlers: Readonly<Record<string, LocalHandler>> = { role, wait, waitaof: waitAof };
 
 /** ROLE: the leader lists its followers; any other member reports the leader's address. */
-function role({ out, server }: ClientContext): void {
-  const topology = redisTopologyOf(server);
+function role({ out, server, state }: ClientContext): void {
+  const topology = redisTopologyOf(server, state.port);
   if (isLedBySelf(topology)) writeLeader(out, topology);
   else writeFollower(out, topology);
 }
