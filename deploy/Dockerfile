@@ -13,14 +13,15 @@ USER 1000:1000
 WORKDIR /data
 VOLUME /data
 # Flags, other variables and configuration files take precedence over these defaults.
+# [::] accepts IPv4 and IPv6 connections, and works without IPv6 too.
 ENV NODE_ENV=production \
   KVORUM_DEFAULT_DATA=/data \
-  KVORUM_DEFAULT_LISTEN=0.0.0.0:6379 \
-  KVORUM_DEFAULT_PEER_LISTEN=0.0.0.0:16379 \
-  KVORUM_DEFAULT_ETCD_LISTEN=0.0.0.0:2379 \
-  KVORUM_DEFAULT_HTTP_LISTEN=0.0.0.0:8379
+  KVORUM_DEFAULT_LISTEN=[::]:6379 \
+  KVORUM_DEFAULT_PEER_LISTEN=[::]:16379 \
+  KVORUM_DEFAULT_ETCD_LISTEN=[::]:2379 \
+  KVORUM_DEFAULT_HTTP_LISTEN=[::]:8379
 EXPOSE 6379 16379 2379 8379
-# The wget of BusyBox ignores no_proxy.
-HEALTHCHECK --start-period=30s CMD wget -Y off -qO /dev/null http://127.0.0.1:8379/healthz
+# The wget of BusyBox ignores no_proxy. An empty KVORUM_HTTP_LISTEN disables the port, and thus the check.
+HEALTHCHECK --start-period=30s CMD test -z "${KVORUM_HTTP_LISTEN-default}" || wget -Y off -qO /dev/null http://127.0.0.1:8379/healthz
 ENTRYPOINT ["kvorum"]
 CMD ["start"]

@@ -1,4 +1,5 @@
 import "./first-process.ts";
+import { isOptionalPortVariable } from "../settings/variables.ts";
 import { exitCodes } from "./failure.ts";
 import { run } from "./program.ts";
 
@@ -12,9 +13,9 @@ for (const stream of [process.stdout, process.stderr]) {
 }
 
 // Compose files and shells often use an empty string to mean "not set", but Commander would treat it as a
-// value.
+// value. For an optional port, it overrides the default of an image.
 for (const [name, value] of Object.entries(process.env))
-  if (value === "" && name.startsWith("KVORUM_")) delete process.env[name];
+  if (value === "" && name.startsWith("KVORUM_") && !isOptionalPortVariable(name)) delete process.env[name];
 
 // The process has failed if it runs out of work before the command finishes.
 process.exitCode = exitCodes.failed;

@@ -106,6 +106,15 @@ function toConfig(
 }
 
 /**
+ * Returns the client address to advertise. A wildcard leads clients to their own machine. That of an image is
+ * advertised as 0.0.0.0, because a container's ports may be published only on 127.0.0.1.
+ */
+export function advertisedClientOf({ announce, host, sources }: NodeConfig, port: number): Address {
+  const isImageDefault = host === "::" && sources.listen === "KVORUM_DEFAULT_LISTEN";
+  return announce ?? { host: isImageDefault ? "0.0.0.0" : host, port };
+}
+
+/**
  * Returns the address to advertise for a service. If it listens on all interfaces, the default is the host of
  * `announce`.
  */

@@ -23,6 +23,7 @@ import type { LogHistory } from "../replica/snapshots/log-history.ts";
 import { tickMs } from "../replica/tick.ts";
 import { containerBytesOf } from "../server/memory/container.ts";
 import { ClusterLink, type OpenPorts } from "./cluster-link.ts";
+import { advertisedClientOf } from "./config.ts";
 import type { HealthMonitor } from "./health/monitor.ts";
 import type { Removal } from "./membership.ts";
 import { becomeMemoryShard } from "./memory-shard.ts";
@@ -286,9 +287,9 @@ async function listen(
   port: number,
   others: OtherPorts,
 ): Promise<number> {
-  const { host, peerListen, announce, peerAnnounce } = config;
+  const { peerListen, announce, peerAnnounce } = config;
   const ports = await openPeerPorts(place, config);
-  const client = announce ?? { host, port };
+  const client = advertisedClientOf(config, port);
   const peers = ports.map((peerPort) => ({ host: announce?.host ?? peerListen.host, port: peerPort }));
   place.setAddresses({ client, ...others, peers: peerAnnounce === undefined ? peers : [peerAnnounce] });
   return ports[0]!;

@@ -1,23 +1,31 @@
 import { formatAddress, isWildcardHost } from "../base/address.ts";
+import { hasIpv6Loopback } from "../platform/net/ipv6.ts";
 import { hasNodeData } from "./foreign/directive.ts";
 import { type GivenValues, ranks } from "./given-values.ts";
 import { type SettingValues, settings } from "./table.ts";
 import { parseNodeList } from "./types.ts";
-import { defaultVariableOf, type Environment } from "./variables.ts";
+import { defaultVariableOf, type Environment, isOptionalPortVariable } from "./variables.ts";
 
 /**
  * Applies the KVORUM_DEFAULT_… variables, with which a container image replaces the built-in defaults. Call it
  * after all other sources have been read, because they take precedence.
  */
 export function applyDefaultVariables(environment: Environment, given: GivenValues): void {
-  for (const { name, variable } of settings) {
+  for (const { name, variable, perMember } of settings) {
     const source = defaultVariableOf(variable);
     const value = environment[source];
-    // An empty variable selects the built-in default, which disables an optional port.
-    if (!value || environment[variable] === "") continue;
-    if (name === "data") applyDirectory(value, source, given);
-    else given.setDefault(name, value, source);
+    if (!value) continue;
+    // An empty variable selects the built-in default. That of a port also replaces one that etcd's options imply.
+    if (environment[variable] === "") {
+      if (isOptionalPortVariable(variable)) given.setDefault(name, "", variable);
+    } else if (name === "data") applyDirectory(value, source, given);
+    else given.setDefault(name, perMember === "listen" ? usableAddress(value) : value, source);
   }
+}
+
+/** Replaces [::] by 0.0.0.0 on a machine without IPv6, where the members of shards could not connect to it. */
+function usableAddress(address: string): string {
+  return address.startsWith("[::]:") && !hasIpv6Loopback() ? address.replace("[::]", "0.0.0.0") : address;
 }
 
 /**

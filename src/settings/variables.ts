@@ -14,6 +14,11 @@ export function defaultVariableOf(variable: string): string {
   return variable.replace("KVORUM_", "KVORUM_DEFAULT_");
 }
 
+/** Whether a variable is the address of a port that can be disabled, unlike the client port and the peer port. */
+export function isOptionalPortVariable(variable: string): boolean {
+  return /^KVORUM_(?!DEFAULT_|PEER_)\w+_LISTEN$/.test(variable);
+}
+
 /** Returns all variables that affect the setting with `variable`. */
 export function variablesOf(variable: string): string[] {
   return [variable, fileVariableOf(variable), defaultVariableOf(variable)];

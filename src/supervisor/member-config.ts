@@ -1,6 +1,7 @@
 import { formatAddress, parseAddress } from "../base/address.ts";
 import { shardDirectory } from "../log/directory/shard-directories.ts";
 import { clusterClientPlanOf } from "../node/cluster-client-plan.ts";
+import { advertisedClientOf } from "../node/config.ts";
 import type { NodeConfig } from "../node/node-config.ts";
 import type { Join } from "../peers/actions/machines.ts";
 import { homeShard, type ShardMember } from "../protocol/shard-map.ts";
@@ -82,7 +83,7 @@ function memoryShardsOf(machine: NodeConfig): ShardMember[] {
     return {
       id: config.id,
       isVoter: true,
-      client: formatAddress(config.announce ?? config),
+      client: formatAddress(advertisedClientOf(config, config.port)),
       peer: formatAddress(config.peerListen),
       ...(http && { http: formatAddress(http) }),
       ...(plan && { clusterClient: formatAddress({ ...plan.listen, ...plan.announce }) }),

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
+import { hasIpv6Loopback } from "../../src/platform/net/ipv6.ts";
 import { configure, type Outcome, type Sources } from "../support/settings.ts";
 
 const variables = [...readFileSync("deploy/Dockerfile", "utf8").matchAll(/\b(KVORUM_\w+)=(\S+)/g)];
@@ -9,6 +10,9 @@ const image = {
   KVORUM_REQUIREPASS: "password",
   KVORUM_CLUSTER_SECRET: "secret",
 };
+
+/** The host of the default addresses. test/image/networks.slow.test.ts has both kinds of machine. */
+const any = hasIpv6Loopback() ? "[::]" : "0.0.0.0";
 
 /** Checks some settings of a node in the image. */
 async function expect(sources: Sources, expected: Outcome["changed"], warning: RegExp = /^$/): Promise<void> {
@@ -22,13 +26,13 @@ async function expect(sources: Sources, expected: Outcome["changed"], warning: R
 }
 
 test("the image's defaults rank below every source", async () => {
-  await expect({}, { data: "/data", listen: "0.0.0.0:6379" });
+  await expect({}, { data: "/data", listen: `${any}:6379` });
   await expect({ files: { main: "listen: 7000\ndata: /own" } }, { listen: "127.0.0.1:7000", data: "/own" });
-  await expect({ files: { main: "port 7000" } }, { listen: "0.0.0.0:7000", data: "/data" });
+  await expect({ files: { main: "port 7000" } }, { listen: `${any}:7000`, data: "/data" });
   await expect({ environment: { KVORUM_DATA_DIR: "/own" } }, { data: "/own" });
-  await expect({ environment: { KVORUM_ETCD_LISTEN: "" } }, { "etcd-listen": undefined });
+  await expect({ environment: { KVORUM_ETCD_LISTEN: "" } }, { "etcd-listen": "" });
   await expect({ flags: { memory: true } }, { data: undefined });
-  await expect({ foreign: "--max-txn-ops 500" }, { "etcd-listen": "0.0.0.0:2379" });
+  await expect({ foreign: "--max-txn-ops 500" }, { "etcd-listen": `${any}:2379` });
 });
 
 test("etcd's variables describe a member in the image, with or without listen URLs", async () => {
@@ -41,10 +45,11 @@ test("etcd's variables describe a member in the image, with or without listen UR
   const expected = {
     id: "b",
     cluster: "a=a:2380,b=b:2380",
-    "peer-listen": "0.0.0.0:2380",
     announce: "b:6379",
   };
-  for (const environment of [member, { ...member, ...urls }]) await expect({ environment }, expected);
+  await expect({ environment: member }, { ...expected, "peer-listen": `${any}:2380` });
+  await expect({ environment: { ...member, ...urls } }, { ...expected, "peer-listen": "0.0.0.0:2380" });
+  await expect({ environment: { ...member, KVORUM_ETCD_LISTEN: "" } }, { id: "b", "etcd-listen": "" });
 });
 
 test("a node keeps the directory that an earlier image imposed on it", async () => {
