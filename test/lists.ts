@@ -117,6 +117,7 @@ export const slowLists: Readonly<Record<string, readonly string[]>> = {
     "test/cli/",
     "test/http/",
     "test/image/",
+    "test/rest/nginx.",
     "test/rest/rolling-restarts.",
     "test/settings/",
   ],

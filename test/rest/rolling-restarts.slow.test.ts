@@ -8,31 +8,14 @@ import { KvClient } from "../../src/client/index.ts";
 import { runKvorum } from "../support/command-line.ts";
 import { Nginx, nginx } from "../support/nginx.ts";
 import { RawClient } from "../support/server/raw-client.ts";
-import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { ShardedProcesses } from "../support/sharded-processes.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
-import { poll, until, workloadTimeoutMs } from "../support/until.ts";
+import { until, workloadTimeoutMs } from "../support/until.ts";
 
-/** Applications behind a real nginx with its default settings. */
+/** Applications behind a real nginx with deploy/nginx.conf. */
 
 const password = "the-password";
 const restPort = 8079;
-
-test("a subscriber behind nginx gets each message at once", nginx, async () => {
-  await using node = await SpawnedNode.start("--rest-listen", "127.0.0.1:0", "--requirepass", password);
-  const [, port] = /The REST API is at port (\d+)\./.exec(await node.running.sees(/Ctrl-C/))!;
-  await using proxy = await Nginx.start("http", [`127.0.0.1:${port}`]);
-  const redis = new Redis({ url: proxy.url, token: password, enableTelemetry: false });
-  const events: unknown[] = [];
-  const subscriber = redis.subscribe("news");
-  subscriber.on("subscribe", () => events.push("subscribed"));
-  subscriber.on("message", ({ message }) => events.push(message));
-  await until(() => events.length === 1);
-  assert.equal(await redis.publish("news", "hello"), 1);
-  await until(() => events.length === 2);
-  await subscriber.unsubscribe();
-  assert.deepEqual(events, ["subscribed", "hello"]);
-});
 
 for (const { name, rounds, keys, shards, scheme } of [
   { name: "two shards without TLS", rounds: 1, keys: 10_000, shards: 2, scheme: "http" },
@@ -100,18 +83,10 @@ for (const { name, rounds, keys, shards, scheme } of [
       }),
     );
 
-    /** Resolves with the server that answers a request through nginx. */
-    const probe = async (): Promise<string> => {
-      const response = await fetch(`${proxy.url}/exists/health?_token=${password}`);
-      assert.deepEqual(await response.json(), { result: 0 });
-      return response.headers.get("x-upstream")!.split(", ").at(-1)!;
-    };
     try {
       for (let step = 0; step < rounds * founders.length && errors.length === 0; step++) {
         const at = step % founders.length;
         await cluster.until(async () => (await cluster.run("status", "--check", "availability")).code === 0);
-        // nginx avoids a server for 10 s after a refused connection, and fails requests if it avoids all.
-        await poll(async () => (await probe()) !== servers[at], 50);
         const before = new Map(counts);
         const { code, stderr } = await cluster.stopMachine(founders[at]!);
         assert.equal(code, 0, stderr);

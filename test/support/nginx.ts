@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { LoggedProcess } from "./managed-process.ts";
@@ -9,7 +9,7 @@ import { TemporaryFolder } from "./temporary-folder.ts";
 
 export const nginx: Program = requireProgram("nginx");
 
-/** nginx as a reverse proxy with its default settings. It only adds the header X-Upstream, which lists the servers that it has tried. */
+/** nginx with deploy/nginx.conf, in which only the addresses and the scheme are replaced. */
 export class Nginx extends LoggedProcess {
   readonly url: string;
   readonly #folder: TemporaryFolder;
@@ -20,22 +20,29 @@ export class Nginx extends LoggedProcess {
     this.url = `http://127.0.0.1:${port}`;
   }
 
-  /** `servers` are addresses as HOST:PORT. */
-  static async start(scheme: "http" | "https", servers: readonly string[]): Promise<Nginx> {
+  /** `servers` are up to three addresses as HOST:PORT. `defaults` are directives that the file inherits. */
+  static async start(
+    scheme: "http" | "https",
+    servers: readonly string[],
+    defaults: string = "",
+  ): Promise<Nginx> {
     const [folder, port] = [new TemporaryFolder(), await reservePort()];
     const paths = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map(
       (name) => `${name}_temp_path ${name};`,
     );
+    const shipped = readFileSync("deploy/nginx.conf", "utf8")
+      .replace(/server 10\.0\.0\.(\d):8079(.*)/g, (_, number: string, rest: string) => {
+        const server = servers[Number(number) - 1];
+        return server === undefined ? "" : `server ${server}${rest}`;
+      })
+      .replace("listen 8080;", `listen 127.0.0.1:${port};`)
+      .replace("http://kvorum", `${scheme}://kvorum`);
     writeFileSync(
       join(folder.path, "nginx.conf"),
       `daemon off; master_process off; pid nginx.pid; events {}
       http {
-        access_log off; ${paths.join(" ")}
-        upstream kvorum { ${servers.map((server) => `server ${server};`).join(" ")} }
-        server {
-          listen 127.0.0.1:${port};
-          location / { proxy_pass ${scheme}://kvorum; add_header X-Upstream $upstream_addr always; }
-        }
+        access_log off; ${paths.join(" ")} ${defaults}
+        ${shipped}
       }`,
     );
     const proxy = new Nginx(folder, port);

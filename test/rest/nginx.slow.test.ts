@@ -1,0 +1,56 @@
+import assert from "node:assert/strict";
+import { after, before, describe, test } from "node:test";
+import { Redis } from "@upstash/redis";
+import { Nginx, nginx } from "../support/nginx.ts";
+import { reservePort } from "../support/ports.ts";
+import { SpawnedNode } from "../support/server/spawned-node.ts";
+import { until } from "../support/until.ts";
+
+const password = "the-password";
+
+describe("the REST API behind deploy/nginx.conf", nginx, () => {
+  let node: SpawnedNode;
+  let proxy: Nginx;
+  let redis: Redis;
+  before(async () => {
+    const address = `127.0.0.1:${await reservePort()}`;
+    node = await SpawnedNode.start("--rest-listen", address, "--requirepass", password);
+    // Stands for the default of 60 s. The last member is down.
+    const defaults = "proxy_read_timeout 100ms;";
+    proxy = await Nginx.start("http", [address, address, `127.0.0.1:${await reservePort()}`], defaults);
+    redis = new Redis({ url: proxy.url, token: password, enableTelemetry: false, retry: { retries: 0 } });
+  });
+  after(async () => {
+    await proxy?.[Symbol.asyncDispose]();
+    await node?.[Symbol.asyncDispose]();
+  });
+
+  const get = async (path: string): Promise<string> =>
+    (await fetch(`${proxy.url}${path}?_token=${password}`)).text();
+
+  test("idle BLPOP requests outlast the default timeout, and do not affect other clients", async () => {
+    const waiting = Array.from({ length: 3 }, () => get("/blpop/jobs/0"));
+    assert.equal(await get("/blpop/other/1"), '{"result":null}');
+    assert.equal(await redis.rpush("jobs", "job", "job", "job"), 3);
+    assert.deepEqual(await Promise.all(waiting), Array(3).fill('{"result":["jobs","job"]}'));
+  });
+
+  test("passes a value of 2 MB and a URL of 12 KB", async () => {
+    const value = "v".repeat(2_000_000);
+    assert.equal(await redis.set("large", value), "OK");
+    assert.ok((await redis.get("large")) === value);
+    assert.equal(await get(`/append/long/${"v".repeat(12_000)}`), '{"result":12000}');
+  });
+
+  test("a subscriber gets each message at once", async () => {
+    const events: unknown[] = [];
+    const subscriber = redis.subscribe("news");
+    subscriber.on("subscribe", () => events.push("subscribed"));
+    subscriber.on("message", ({ message }) => events.push(message));
+    await until(() => events.length === 1);
+    assert.equal(await redis.publish("news", "hello"), 1);
+    await until(() => events.length === 2);
+    await subscriber.unsubscribe();
+    assert.deepEqual(events, ["subscribed", "hello"]);
+  });
+});
