@@ -28,6 +28,7 @@ clusterSecretPrevious: ""
 existingSecret: ""
 
 # kvorum settings (docs/reference/configuration.md), such as { maxmemory: 2gb, history-age: 600 }.
+# They override the values that the chart sets, and `env` overrides both.
 # If etcd clients and a Redis cache share the cluster, set etcd-database: 15 (docs/guides/kubernetes.md).
 # maxmemory defaults to a share of resources.limits.memory (docs/reference/limits.md).
 # engine-version-max lets you undo an upgrade (docs/operations/upgrade.md). Set it to 0 to end that hold.

@@ -133,7 +133,7 @@ describe("the Helm chart", needsHelm, () => {
     assert.deepEqual(
       [named(env, "KVORUM_REST_LISTEN"), named(ports, "rest"), named(specOf("Service").ports, "rest")],
       [
-        { name: "KVORUM_REST_LISTEN", value: "0.0.0.0:8079" },
+        { name: "KVORUM_REST_LISTEN", value: "[::]:8079" },
         { name: "rest", containerPort: 8079 },
         { name: "rest", port: 8079 },
       ],

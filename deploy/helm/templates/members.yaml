@@ -69,40 +69,7 @@ spec:
           image: {{ include "kvorum.image" . | quote }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           securityContext: {{- .Values.securityContext | default (dict "allowPrivilegeEscalation" false "readOnlyRootFilesystem" true "capabilities" (dict "drop" (list "ALL"))) | toYaml | nindent 12 }}
-          env:
-            - { name: KVORUM_ID, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
-            - { name: KVORUM_CLUSTER, value: "{{ include "kvorum.cluster" . }}" }
-            - { name: KVORUM_ANNOUNCE, value: "$(KVORUM_ID).{{ .Release.Name }}-members.{{ .Release.Namespace }}.svc:6379" }
-            - { name: KVORUM_REQUIREPASS, valueFrom: { secretKeyRef: { name: {{ include "kvorum.secret" . }}, key: password } } }
-            # For commands that `kubectl exec` runs in the pod.
-            - { name: KVORUM_PASSWORD, valueFrom: { secretKeyRef: { name: {{ include "kvorum.secret" . }}, key: password } } }
-            - { name: KVORUM_CLUSTER_SECRET, valueFrom: { secretKeyRef: { name: {{ include "kvorum.secret" . }}, key: cluster-secret } } }
-            - { name: KVORUM_CLUSTER_SECRET_PREVIOUS, valueFrom: { secretKeyRef: { name: {{ include "kvorum.secret" . }}, key: cluster-secret-previous, optional: true } } }
-            # After a scale-up, a new pod can get the volume of a removed member. It then erases it and joins again.
-            - { name: KVORUM_REJOIN_MARKER, value: /run/kvorum/member }
-            {{- if int .Values.shards }}
-            - { name: KVORUM_SHARDS, value: "{{ int .Values.shards }}" }
-            - { name: KVORUM_READY_FILE, value: /run/kvorum/ready }
-            {{- end }}
-            {{- if .Values.rest }}
-            - { name: KVORUM_REST_LISTEN, value: "0.0.0.0:8079" }
-            {{- end }}
-            {{- if .Values.tls.secret }}
-            - { name: KVORUM_TLS_CERT_FILE, value: /tls/tls.crt }
-            - { name: KVORUM_TLS_KEY_FILE, value: /tls/tls.key }
-            - { name: KVORUM_TLS_CA_CERT_FILE, value: /tls/ca.crt }
-            - { name: KVORUM_TLS_PLAIN, value: {{ include "kvorum.setting" .Values.tls.plain | quote }} }
-            - { name: KVORUM_TLS_AUTH_CLIENTS, value: {{ include "kvorum.setting" .Values.tls.authClients | quote }} }
-            - { name: KVORUM_TLS_CLUSTER, value: {{ include "kvorum.setting" .Values.tls.cluster | quote }} }
-            {{- end }}
-            {{- range $name, $value := .Values.settings }}
-            - { name: KVORUM_{{ $name | upper | replace "-" "_" }}, value: {{ include "kvorum.setting" $value | quote }} }
-            {{- end }}
-            {{- range .Values.env }}
-            {{- $variable := deepCopy . }}
-            {{- if hasKey . "value" }}{{ $_ := set $variable "value" (include "kvorum.text" .value) }}{{ end }}
-            - {{ toJson $variable }}
-            {{- end }}
+          env: {{- include "kvorum.env" . | nindent 12 }}
           envFrom: {{- toYaml .Values.envFrom | nindent 12 }}
           ports:
             - { name: redis, containerPort: 6379 }
