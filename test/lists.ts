@@ -15,6 +15,7 @@ export const slowLists: Readonly<Record<string, readonly string[]>> = {
     "test/rest/connections.",
     "test/security/",
     "test/server/full-store.",
+    "test/server/info-fields.",
     "test/server/json.",
     "test/server/opening.",
     "test/shards/routing.",

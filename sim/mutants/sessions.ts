@@ -59,8 +59,9 @@ export const sessions: readonly Mutant[] = [
     point: 18,
     foundBy: ["simulator"],
     file: "replica/apply/applier.js",
-    right: "isTime ? limits.expiredPerTick : limits.expiredPerEntry",
-    wrong: "this.#clock.monotonicMs() & 1",
+    right: "if (isTime)",
+    wrong:
+      "if (true) this.#engine.advance(this.#reader.timeMs, this.#clock.monotonicMs() & 1); else if (isTime)",
   },
   {
     name: "unknown-said-to-be-lost",

@@ -1,6 +1,7 @@
 import type { Configuration } from "../raft/configuration.ts";
 import type { NodeId } from "../raft/types.ts";
 import type { PeerMessage } from "./message.ts";
+import type { PeerStats } from "./traffic.ts";
 
 /**
  * Transport for messages to the other members. Messages may be lost, duplicated or reordered. `send` never
@@ -31,6 +32,7 @@ export interface Peers {
    * another Raft group, including those in transit, because their logs have diverged.
    */
   groupChanged?(): void;
+  stats?(): PeerStats;
   /** Sets the listener. Messages that arrive earlier are dropped. */
   listen(listener: PeerListener): void;
 }

@@ -6,6 +6,8 @@ import type { PeerMessage } from "./message.ts";
 export class PeerTraffic {
   sentBytes = 0;
   receivedBytes = 0;
+  sentMessages = 0;
+  receivedMessages = 0;
   /** The messages that were dropped because the member was unreachable or did not read them. */
   sendFailures = 0;
   /** When the first and the last `busy` arrived, in monotonic ms; undefined after any other message. */
@@ -33,3 +35,23 @@ export function probeOf(ends: Ends, nowMs: number): PeerMessage {
 export const probeBoot: number = 2 ** 48 - 1;
 /** Times are sent in units of 10 µs, so that the 48-bit field `round` lasts for 89 years. */
 const ticksPerMs = 100;
+
+/** The traffic with all members since startup, and the current connections. */
+export class PeerStats {
+  sentBytes = 0;
+  receivedBytes = 0;
+  sentMessages = 0;
+  receivedMessages = 0;
+  connections = 0;
+  /** The bytes in the send buffers for replication and consensus. */
+  unsentRaftBytes = 0;
+  /** The bytes in the send buffers for Pub/Sub messages. */
+  unsentRelayBytes = 0;
+
+  add(traffic: PeerTraffic | PeerStats): void {
+    this.sentBytes += traffic.sentBytes;
+    this.receivedBytes += traffic.receivedBytes;
+    this.sentMessages += traffic.sentMessages;
+    this.receivedMessages += traffic.receivedMessages;
+  }
+}

@@ -6,7 +6,7 @@ import { containerLimit } from "./cgroup.ts";
 import { systemClock } from "./clock.ts";
 import { allocateReleasable } from "./mapped-memory.ts";
 import { oldHeapBytesOf } from "./old-heap.ts";
-import { realRunningMs } from "./real-time.ts";
+import { realLoopUsage, realRunningMs } from "./real-time.ts";
 import { timerObservers } from "./system-timers.ts";
 
 /** Metrics (for INFO) and resource limits of the process in which a node runs. */
@@ -32,6 +32,12 @@ export interface HostProcess {
   readonly heap?: Heap | undefined;
   /** CPU time that the process has used. */
   cpuSeconds(): { readonly user: number; readonly system: number };
+  /** CPU time that this thread has used; undefined if the platform does not report it. */
+  threadCpuSeconds?(): ReturnType<HostProcess["cpuSeconds"]> | undefined;
+  /** The number of event loop iterations, and the time that they took without waiting. */
+  loopUsage?(): { readonly iterations: number; readonly busyMs: number };
+  /** The path of the Node.js executable. */
+  readonly executable?: string;
   /** Starts measuring event loop delay. */
   watchLoop(): LoopWatch;
 }
@@ -91,8 +97,24 @@ export const systemProcess: HostProcess = {
     const { user, system } = process.cpuUsage();
     return { user: user / 1e6, system: system / 1e6 };
   },
+  threadCpuSeconds,
+  loopUsage: realLoopUsage,
+  executable: process.execPath,
   watchLoop,
 };
+
+/** Before Node.js 22.19, only Linux reports the CPU time of a thread, in hundredths of a second. */
+function threadCpuSeconds(): ReturnType<HostProcess["cpuSeconds"]> | undefined {
+  const usage = (process as { threadCpuUsage?(): NodeJS.CpuUsage }).threadCpuUsage?.();
+  if (usage !== undefined) return { user: usage.user / 1e6, system: usage.system / 1e6 };
+  try {
+    const stat = readFileSync("/proc/thread-self/stat", "latin1");
+    const [user, system] = stat.slice(stat.lastIndexOf(")")).split(" ").slice(12);
+    return { user: Number(user) / 100, system: Number(system) / 100 };
+  } catch {
+    return undefined;
+  }
+}
 
 let gc: NodeJS.GCFunction | undefined = globalThis.gc;
 /** The largest size of the heap that was seen since V8 last returned its free pages to the system. */

@@ -44,6 +44,13 @@ function bunRunningClock(): () => number {
   };
 }
 
+/** Returns the number of event loop iterations, and the time that they took without waiting. Bun reports neither. */
+export function realLoopUsage(): { readonly iterations: number; readonly busyMs: number } {
+  if (isBun) return { iterations: 0, busyMs: 0 };
+  const iterations = performance.nodeTiming.uvMetricsInfo?.loopCount ?? 0;
+  return { iterations, busyMs: performance.eventLoopUtilization().active };
+}
+
 /** Runs `task` once after `delayMs`. The timer keeps the process alive only if `keepsAlive` is true. */
 export function realTimeout(delayMs: number, task: () => void, keepsAlive: boolean = false): Timer {
   if (!hasRealTimers) return schedulerTimeout(delayMs, task, keepsAlive);

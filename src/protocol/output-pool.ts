@@ -11,8 +11,14 @@ function makeOutput(size: number): Output {
   return { buffer, view: new DataView(buffer.buffer, buffer.byteOffset, size) };
 }
 
+/** The usual size of a reply buffer in Redis. INFO counts larger ones as expansions. */
+const largeBytes = 16_384;
+
 /** Pool of reply buffers shared by all connections of a server, in power-of-two size classes. */
 export class OutputPool {
+  /** The number of buffers above `largeBytes` that were taken, and that were returned. */
+  largeTaken = 0;
+  largeReturned = 0;
   readonly #spares: readonly Output[][] = Array.from({ length: sizeCount }, () => []);
   readonly #spareBytesMax: number;
   #spareBytes = 0;
@@ -23,6 +29,7 @@ export class OutputPool {
 
   /** Returns a buffer of at least `bytes` bytes, from the pool if possible. */
   take(bytes: number): Output {
+    if (bytes > largeBytes) this.largeTaken++;
     const size = sizeFor(bytes);
     const spare = this.#spares[size]?.pop();
     if (spare === undefined) return makeOutput(size < sizeCount ? smallestBytes << size : bytes);
@@ -32,6 +39,7 @@ export class OutputPool {
 
   give(output: Output): void {
     const { length } = output.buffer;
+    if (length > largeBytes) this.largeReturned++;
     const spares = this.#spares[sizeFor(length)];
     // `length` is 0 if the writer never allocated a buffer.
     if (length === 0 || spares === undefined || this.#spareBytes + length > this.#spareBytesMax) return;

@@ -80,6 +80,8 @@ export class Raft {
   divergedAt: LogIndex | undefined;
   /** The last term whose election was started by a leadership transfer. */
   handOverTerm: Term = 0;
+  /** How often this member, as leader, has found a follower's position in its log and resumed replication there. */
+  resumedReplications = 0;
   /**
    * Records the last time that this member lost entries it had acknowledged. It is persisted with the term
    * and vote, and has no effect once `isMissingEntries` is false.

@@ -32,6 +32,7 @@ import { MemberRunner, type MemberRunnerParts } from "./member-runner.ts";
 import { electSoon, type Fork } from "./members/fork.ts";
 import type { LogHistory } from "./snapshots/log-history.ts";
 import { noChecks } from "./state-check/guard.ts";
+import type { FileStats, LoadStats } from "./stats.ts";
 import { EngineStore } from "./store.ts";
 
 /**
@@ -68,7 +69,13 @@ export class DurableMember implements Persistence, FailureHandler {
     const loader = new Loader(engine, directory, clock, logger, options);
     const condition = new Condition(clock, store);
     this.#condition = condition;
-    this.replica = new DurableReplica(store, this, condition, options.writeQuorum ?? 0);
+    this.replica = new DurableReplica(
+      store,
+      this,
+      condition,
+      options.writeQuorum ?? 0,
+      options.cluster?.peers,
+    );
     this.fsync = options.fsync;
     this.#loader = loader;
     this.#parts = {
@@ -175,6 +182,20 @@ export class DurableMember implements Persistence, FailureHandler {
 
   get loaded(): number {
     return this.#loader.progress;
+  }
+
+  get load(): LoadStats {
+    return this.#loader.stats;
+  }
+
+  get files(): FileStats {
+    const { log } = this.#loader;
+    return {
+      snapshotBytes: this.#parts.directory.snapshots.newestBytes,
+      unwrittenBytes: log?.unwrittenBytes ?? 0,
+      cachedBytes: log?.cachedBytes ?? 0,
+      awaitsSync: log !== undefined && log.durableIndex < log.lastIndex,
+    };
   }
 
   get diskState(): string {

@@ -1,5 +1,7 @@
 import { assert } from "../base/assert.ts";
 import { Histogram } from "../base/histogram.ts";
+import type { Peers } from "../peers/contract.ts";
+import type { PeerStats } from "../peers/traffic.ts";
 import type { Requirement } from "../protocol/command-observer.ts";
 import type { NodeStatus } from "../raft/raw-node.ts";
 import type { Availability } from "./availability.ts";
@@ -22,6 +24,7 @@ import {
 } from "./contract.ts";
 import type { Member } from "./member.ts";
 import { notAvailable } from "./members/changes.ts";
+import type { ReplicationStats } from "./stats.ts";
 
 /**
  * The replication layer of a node with a data directory. The server already listens during recovery, before
@@ -44,9 +47,17 @@ export class DurableReplica implements Replica {
   writeTimes: Histogram = new Histogram();
   administration: Administration;
   readonly #condition: Condition;
+  readonly #peers: Peers | undefined;
 
   /** `writeQuorum` is the configured number of voters that must hold a write; 0 means a majority. */
-  constructor(store: Store, persistence: Persistence, condition: Condition, writeQuorum: number) {
+  constructor(
+    store: Store,
+    persistence: Persistence,
+    condition: Condition,
+    writeQuorum: number,
+    peers: Peers | undefined,
+  ) {
+    this.#peers = peers;
     const reject = (): Promise<void> => Promise.reject(notAvailable());
     this.store = store;
     this.persistence = persistence;
@@ -126,6 +137,14 @@ export class DurableReplica implements Replica {
 
   get status(): NodeStatus | undefined {
     return this.member?.status;
+  }
+
+  get replication(): ReplicationStats | undefined {
+    return this.member?.consensus.stats;
+  }
+
+  get peerStats(): PeerStats | undefined {
+    return this.#peers?.stats?.();
   }
 
   get pauses(): PauseStats | undefined {

@@ -32,6 +32,7 @@ import {
   progressLogger,
   replay,
 } from "./snapshots/recovery.ts";
+import type { LoadStats } from "./stats.ts";
 
 /** The result of recovery, from which a `Member` is built. */
 export interface Recovered {
@@ -67,6 +68,8 @@ export class Loader {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #options: DurableOptions;
+  #startedMs: number;
+  #loadedKeys = 0;
 
   constructor(
     engine: Engine,
@@ -80,6 +83,12 @@ export class Loader {
     this.#clock = clock;
     this.#logger = logger;
     this.#options = options;
+    this.#startedMs = clock.monotonicMs();
+  }
+
+  get stats(): LoadStats {
+    const totalBytes = this.#directory.snapshots.newestBytes + (this.log?.bytes ?? 0);
+    return { startedMs: this.#startedMs, totalBytes, keys: this.#loadedKeys };
   }
 
   /** Loads the newest intact snapshot, opens the log and replays it. Rejects with KvorumError if the directory is damaged. */
@@ -130,6 +139,8 @@ export class Loader {
   /** Replaces the engine's state with the snapshot that has just been received, which ends at `index`. */
   async loadReceived(index: LogIndex): Promise<AppliedState> {
     this.#engine.reset();
+    this.#startedMs = this.#clock.monotonicMs();
+    this.progress = 0;
     const onProgress = this.#phase("loading the leader's snapshot", 0, 1);
     const { base, damage } = await this.#loadNewest(onProgress);
     // The received snapshot is damaged. An older one cannot replace it, because the log now starts after the
@@ -144,6 +155,7 @@ export class Loader {
     const startMs = clock.monotonicMs();
     const loaded = await loadNewest(this.#engine, this.#directory.snapshots, clock, this.#logger, onProgress);
     this.cost.loaded(loaded.base.index, clock.monotonicMs() - startMs);
+    this.#loadedKeys = this.#engine.keyspaces.reduce((sum, { records }) => sum + records, 0);
     return loaded;
   }
 

@@ -27,7 +27,7 @@ import { executeRead, executeWrite } from "./execute.ts";
 import { HOLD } from "./hold.ts";
 import { LongReads } from "./read/long-reads.ts";
 import { EngineStore } from "./store.ts";
-import { hasDeadline, sleepMsMax, Ticker, tickMs } from "./tick.ts";
+import { expireBatch, hasDeadline, sleepMsMax, Ticker, tickMs } from "./tick.ts";
 import { isSeen, WaitingClients } from "./waiting/waiting-clients.ts";
 import { WriteInSlices } from "./write/write-in-slices.ts";
 
@@ -239,9 +239,9 @@ export class MemoryReplica implements Replica {
     const wallAheadMs = this.#time.correctedWallAheadMs([]);
     if (wallAheadMs === undefined && !hasDeadline(this.#engine, now))
       return isMaintaining || hasDeadline(this.#engine, now + sleepMsMax) ? 0 : sleepMsMax;
-    const removed = this.#engine.advance(now, limits.expiredPerTick);
+    const isFull = expireBatch(this.#engine, this.#clock, now);
     if (wallAheadMs !== undefined) this.#engine.setWallAhead(wallAheadMs);
-    if (removed >= limits.expiredPerTick) this.#scheduleBatch();
+    if (isFull) this.#scheduleBatch();
     return 0;
   }
 

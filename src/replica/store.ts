@@ -20,6 +20,7 @@ import type { Command } from "../protocol/commands/definition.ts";
 import { commandOf } from "../protocol/commands/table.ts";
 import { ReplyWriter } from "../protocol/reply-writer.ts";
 import type { KeyspaceView, Request, Store, ValueInfo } from "./contract.ts";
+import { type BackgroundStats, backgroundStatsOf } from "./stats.ts";
 
 /** Implements `Store`, the server's access to metrics, history and keys outside of commands. */
 export class EngineStore implements Store {
@@ -84,6 +85,16 @@ export class EngineStore implements Store {
       expires: keyspace.deadlines.size,
       expiringHashes: keyspace.expiring.size,
     };
+  }
+
+  sampleTtls(db: number, timeMs: number | undefined): number[] {
+    this.#removeExpired();
+    const { keyspaces, now } = this.#engine;
+    return keyspaces[db]!.deadlines.spacedSample(sampledTtls).map((deadline) => deadline - (timeMs ?? now));
+  }
+
+  get background(): BackgroundStats {
+    return backgroundStatsOf(this.#engine);
   }
 
   get elementBytesMax(): number {
@@ -251,3 +262,5 @@ export class EngineStore implements Store {
 
 /** Bytes that a DUMP payload adds to the value: type, version and checksum. */
 const dumpFrameBytes = 11;
+/** The size of a sample of TTLs. Its mean is typically within a few percent, and it takes microseconds. */
+const sampledTtls = 256;

@@ -9,6 +9,7 @@ import type { TlsInfo } from "../platform/net/tls-port.ts";
 import type { HostProcess, LoopWatch } from "../platform/process.ts";
 import type { Arguments } from "../protocol/arguments.ts";
 import type { Command } from "../protocol/commands/definition.ts";
+import type { OutputPool } from "../protocol/output-pool.ts";
 import type { PushMessage } from "../protocol/push-message.ts";
 import type { ReplyWriter } from "../protocol/reply-writer.ts";
 import type { PubSubHub } from "../pubsub/hub.ts";
@@ -130,6 +131,7 @@ export interface ServerContext {
   readonly commandLogs: CommandLogs;
   readonly latency: LatencyMonitor;
   readonly loop: LoopWatch;
+  readonly outputPool: OutputPool;
   readonly backups: Backups;
   readonly rdbExports: RdbExports;
   readonly migrationTargets: TargetPool;

@@ -11,7 +11,7 @@ const ids = ["n1", "n2", "n3"];
 type Role = [word: string, offset: number, followers: string[][]];
 
 async function infoOf(client: RawClient): Promise<Map<string, string>> {
-  const lines = String(await client.call("INFO", "replication")).split("\r\n");
+  const lines = String(await client.call("INFO")).split("\r\n");
   return new Map(lines.map((line) => [line.split(":")[0]!, line.slice(line.indexOf(":") + 1)]));
 }
 
@@ -41,6 +41,9 @@ test("ROLE and INFO tell a leader from those who follow it, learners too, and wh
   const info = await infoOf(client);
   assert.deepEqual([info.get("role"), info.get("connected_slaves")], ["master", "3"]);
   assert.equal(info.get("master_repl_offset"), String(offset));
+  for (const name of ["total_net_repl_input_bytes", "total_net_repl_output_bytes", "cluster_connections"])
+    assert.ok(Number(info.get(name)) > 0, name);
+  assert.match(String(await client.call("CLUSTER", "INFO")), /messages_sent:[1-9].*messages_received:[1-9]/s);
   for (const [i, id] of others.entries()) {
     const line = `ip=${cluster.hostOf(id)},port=6379,state=online,offset=${offset},lag=0`;
     assert.equal(info.get(`slave${i}`), line);

@@ -10,6 +10,10 @@ export class Expiry {
   keys = 0;
   /** Number of expired hash fields removed since startup. */
   fields = 0;
+  /** Number of periodic batches that reached their limit, as counted by the replication layer. */
+  fullBatches = 0;
+  /** The time spent on periodic batches, as measured by the replication layer. */
+  batchMs = 0;
   readonly #keyspaces: readonly Keyspace[];
   readonly #leases: Leases;
   readonly #changes: Changes;

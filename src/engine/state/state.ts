@@ -6,6 +6,7 @@ import { Accesses } from "../storage/keys/accesses.ts";
 import type { ApplyContext } from "../storage/keys/apply-context.ts";
 import { SegmentPool } from "../storage/keys/index-table.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
+import type { MemoryCounters } from "../storage/memory/counters.ts";
 import { PagePool } from "../storage/memory/pages.ts";
 import { modifiedOf } from "../storage/memory/record.ts";
 import { defaultEncodingLimits, type FormLimits } from "../structures/collections/encodings.ts";
@@ -62,7 +63,7 @@ export class State {
   /** Number of keys evicted since startup. */
   evictedKeys = 0;
 
-  readonly context: ApplyContext = {
+  readonly context: ApplyContext & { readonly counters: MemoryCounters } = {
     now: Number.NEGATIVE_INFINITY,
     estimate: Number.NEGATIVE_INFINITY,
     metOverdue: false,
@@ -72,6 +73,7 @@ export class State {
     revision: 0,
     isTight: false,
     isUndoable: false,
+    counters: { movedRecords: 0, unmovedRecords: 0, droppedTrees: 0 },
   };
   readonly pages: PagePool;
   readonly segments: SegmentPool = new SegmentPool();

@@ -44,6 +44,8 @@ export class SnapshotStore {
   readonly directory: string;
   /** Frees the space of removed snapshots and log segments. */
   readonly trash: Trash;
+  /** The size of the snapshot that was last loaded or saved, or 0. */
+  newestBytes = 0;
   readonly #disk: Disk;
   readonly #clock: Clock;
   /** The snapshots listed in the manifest, newest first. */
@@ -135,8 +137,9 @@ export class SnapshotStore {
     // If the newest snapshot is marked as damaged, the whole directory may have been deleted, so recreate it.
     if (this.isDamaged(this.newest())) await this.#disk.makeDirectory(this.directory);
     const file = await this.#beginFile(partial);
-    const finalizer = this.#finalizerOf(partial, (path, kept) => this.#keep(path, kept));
-    const writer = new SnapshotWriter(file, finalizer, new SnapshotFileWriter(file, this.#clock));
+    const frames = new SnapshotFileWriter(file, this.#clock);
+    const finalizer = this.#finalizerOf(partial, (path, kept) => this.#keep(path, kept, frames.bytes));
+    const writer = new SnapshotWriter(file, finalizer, frames);
     await writer.begin(meta);
     return writer;
   }
@@ -181,7 +184,10 @@ export class SnapshotStore {
 
   /** Reads a whole snapshot and passes each chunk to `onChunk`. Rejects with KvorumError if it is corrupt. */
   async read(meta: SnapshotMeta, onChunk: ChunkVisitor, onProgress: (part: number) => void): Promise<void> {
-    await readSnapshotFile(this.#disk, this.pathOf(meta), onChunk, onProgress);
+    await readSnapshotFile(this.#disk, this.pathOf(meta), onChunk, (part, fileBytes) => {
+      this.newestBytes = fileBytes;
+      onProgress(part);
+    });
   }
 
   /** Verifies a whole snapshot file. Rejects if it is corrupt, unreadable, or does not match `meta`. */
@@ -271,7 +277,7 @@ export class SnapshotStore {
     return changeDone;
   }
 
-  #keep(path: string, meta: SnapshotMeta): Promise<void> {
+  #keep(path: string, meta: SnapshotMeta, bytes: number): Promise<void> {
     // A newer snapshot was received meanwhile and the log restarts after it, so the entries that follow this
     // snapshot are no longer in the log.
     if (meta.index < (this.newest()?.index ?? 0)) {
@@ -280,6 +286,7 @@ export class SnapshotStore {
       return Promise.reject(new KvorumError("ERR", reason));
     }
     const file = fileOf(meta);
+    this.newestBytes = bytes;
     const others = this.#kept.filter((kept) => kept.file !== file && !this.isDamaged(kept.meta));
     return this.#commitFile(path, file, [{ file, meta }, ...others].slice(0, retainedMax));
   }

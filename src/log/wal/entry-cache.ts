@@ -21,6 +21,11 @@ export class EntryCache {
     this.firstIndex = firstIndex;
   }
 
+  /** The memory that the entries can take. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
   /** Adds an entry, replacing any cached entries with the same or a higher index. */
   push(entry: Entry): void {
     if (entry.index < this.firstIndex) this.clear(entry.index);

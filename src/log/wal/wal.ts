@@ -198,6 +198,16 @@ export class Wal {
     return this.#writer.bytes;
   }
 
+  /** The part of `bytes` that waits to be written. */
+  get unwrittenBytes(): number {
+    return this.#writer.waitingBytes;
+  }
+
+  /** The memory of the cached entries. */
+  get cachedBytes(): number {
+    return this.#cache.bytes;
+  }
+
   /**
    * Backpressure signal: too many bytes are waiting to be written. Do not append until the next `onStable`
    * call.

@@ -18,6 +18,7 @@ import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import type { Entry } from "../../raft/types.ts";
 import type { Origin } from "../contract.ts";
 import { executeReadBeforeExpiry, executeWrite, isPerformedByOrigin, noOrigin } from "../execute.ts";
+import { expireBatch } from "../tick.ts";
 import type { WaitingClients } from "../waiting/waiting-clients.ts";
 import { type Batch, deferredReply } from "../write/batch.ts";
 import { decodeSessionEntry } from "../write/session-entry.ts";
@@ -271,7 +272,8 @@ export class Applier {
     const isReordered = this.#reader.attempt > 0 || this.#engine.sessions.hasInterruptions;
     presence.beginEntry(this.#engine.rules.confirmedDelivery ? term : 0, isReordered);
     try {
-      this.#engine.advance(this.#reader.timeMs, isTime ? limits.expiredPerTick : limits.expiredPerEntry);
+      if (isTime) expireBatch(this.#engine, this.#clock, this.#reader.timeMs);
+      else this.#engine.advance(this.#reader.timeMs, limits.expiredPerEntry);
     } catch (error) {
       throw new ApplyError(error);
     }

@@ -95,6 +95,11 @@ export class SnapshotReceiver {
     return this.#arrival?.hasFailed === false && this.#arrival.meta === undefined;
   }
 
+  /** The size of the current transfer, and the part that has arrived. */
+  get progress(): { readonly totalBytes: number; readonly receivedBytes: number } {
+    return { totalBytes: this.#arrival?.first.totalBytes ?? 0, receivedBytes: this.#arrival?.accepted ?? 0 };
+  }
+
   /** Drops all further chunks until the complete snapshot has been adopted. */
   hold(): void {
     this.#isHeld = true;

@@ -79,6 +79,11 @@ export class SnapshotSender {
     void transfer.begin();
   }
 
+  /** The number of transfers that have begun. */
+  get count(): number {
+    return this.#lastTransferId;
+  }
+
   isSendingTo(id: NodeId): boolean {
     return this.#transfers.has(id);
   }

@@ -49,7 +49,7 @@ export interface SnapshotterParts {
 export class Snapshotter {
   isSaving = false;
   lastSaveOk = true;
-  readonly saves: SaveStats = { count: 0, startedMs: 0, lastDurationMs: undefined };
+  readonly saves: SaveStats = { count: 0, startedMs: 0, lastDurationMs: undefined, copiedBytes: 0 };
   /** When the last snapshot failed, in monotonic ms. */
   failedMs: number = Number.NEGATIVE_INFINITY;
   #isLowOnSpace = false;
@@ -116,6 +116,7 @@ export class Snapshotter {
   async #save(): Promise<void> {
     const { clock, logger } = this.#parts;
     this.saves.count++;
+    this.saves.copiedBytes = 0;
     this.saves.startedMs = clock.monotonicMs();
     const wasLowOnSpace = this.isShort;
     try {
@@ -237,6 +238,7 @@ export class Snapshotter {
         hasMore = image.next(limits.imageRecordsPerStep);
         if (clock.monotonicMs() >= untilMs) break;
       }
+      this.saves.copiedBytes = Math.max(this.saves.copiedBytes, image.residentBytes);
       for (let chunk = image.take(); chunk !== undefined; chunk = image.take()) {
         const isBehind = image.pendingBytes > pendingBytesMax;
         member.hold(isBehind);

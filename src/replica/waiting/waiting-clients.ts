@@ -232,6 +232,10 @@ export class WaitingClients implements Callers, WaitingCommands {
     return this.#ids.has(origin);
   }
 
+  all(): Waiter[] {
+    return [...this.#ids.values()].flatMap((id) => this.#parts.engine.waiters.find(id) ?? []);
+  }
+
   argumentsOf(origin: Origin): Arguments | undefined {
     return this.#parts.engine.waiters.find(this.#ids.get(origin) ?? noWaiter)?.args;
   }

@@ -43,6 +43,11 @@ export class DeferredReply {
     return this.#onUnblock !== undefined;
   }
 
+  /** Whether the client is in such a command, and that has a timeout. */
+  get hasTimeout(): boolean {
+    return this.isBlocked && this.#timer !== undefined;
+  }
+
   /** Replies after `delayMs`. CLIENT UNBLOCK has no effect on this. */
   after(delayMs: number, answer: () => void): void {
     this.#begin();
@@ -84,7 +89,8 @@ export class DeferredReply {
     this.#begin();
     this.#onUnblock = onUnblock;
     this.#release = release;
-    if (timeoutMs > 0) this.#timer = blockingTimer(this.#connection.server, timeoutMs, () => this.unblock());
+    this.#timer =
+      timeoutMs > 0 ? blockingTimer(this.#connection.server, timeoutMs, () => this.unblock()) : undefined;
   }
 
   /**

@@ -40,6 +40,11 @@ export class Watches {
     return [...this.#keys.values()];
   }
 
+  /** Returns a name for each watched key, which includes its database. */
+  names(): Iterable<string> {
+    return this.#keys.keys();
+  }
+
   /** Whether a key was missing at WATCH, and this member has not seen it since. */
   get hasMissingKey(): boolean {
     for (const { revision } of this.#keys.values()) if (revision === 0) return true;

@@ -35,6 +35,16 @@ export class Stats {
   protocolErrors = 0;
   receivedBytes = 0;
   sentBytes = 0;
+  socketReads = 0;
+  socketWrites = 0;
+  /** Number of clients disconnected because too much of their input was buffered. */
+  inputOverflows = 0;
+  /** Since when memory has been full, in monotonic ms; undefined if it was not at the last sample. */
+  fullSinceMs: number | undefined;
+  /** The duration of the earlier periods in which memory was full. */
+  fullMs = 0;
+  /** The values of `runningTotals` at the last CONFIG RESETSTAT. */
+  totalsBefore: Readonly<Record<string, number>> = {};
   /**
    * The store's count of expired keys at the last CONFIG RESETSTAT. That counter is never reset, so this is
    * subtracted from it.
@@ -71,6 +81,11 @@ export class Stats {
   readonly commandRate: Rate;
   readonly receivedRate: Rate;
   readonly sentRate: Rate;
+  /** The rates of counters that are never reset: bytes from and to other members, and the iterations and busy time of the event loop. */
+  readonly peerReceivedRate: Rate;
+  readonly peerSentRate: Rate;
+  readonly iterationRate: Rate;
+  readonly busyRate: Rate;
 
   constructor(clock: Clock) {
     this.startedMs = clock.monotonicMs();
@@ -78,10 +93,18 @@ export class Stats {
     this.commandRate = new Rate(this.startedMs);
     this.receivedRate = new Rate(this.startedMs);
     this.sentRate = new Rate(this.startedMs);
+    this.peerReceivedRate = new Rate(this.startedMs);
+    this.peerSentRate = new Rate(this.startedMs);
+    this.iterationRate = new Rate(this.startedMs);
+    this.busyRate = new Rate(this.startedMs);
   }
 
   get commandsProcessed(): number {
     return sum(this.calls);
+  }
+
+  get commandMs(): number {
+    return sum(this.spentMs);
   }
 
   get errorReplies(): number {
@@ -129,6 +152,15 @@ export class Stats {
     this.sentRate.sample(nowMs, this.sentBytes);
   }
 
+  /** Records whether memory is full. */
+  sampleFullness(nowMs: number, isFull: boolean): void {
+    if (isFull) this.fullSinceMs ??= nowMs;
+    else if (this.fullSinceMs !== undefined) {
+      this.fullMs += nowMs - this.fullSinceMs;
+      this.fullSinceMs = undefined;
+    }
+  }
+
   reset({
     expiredKeys,
     expiredFields,
@@ -147,6 +179,11 @@ export class Stats {
     this.protocolErrors = 0;
     this.receivedBytes = 0;
     this.sentBytes = 0;
+    this.socketReads = 0;
+    this.socketWrites = 0;
+    this.inputOverflows = 0;
+    this.fullSinceMs = undefined;
+    this.fullMs = 0;
     this.expiredKeysBefore = expiredKeys;
     this.expiredFieldsBefore = expiredFields;
     this.evictedKeysBefore = evictedKeys;

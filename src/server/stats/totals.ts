@@ -14,11 +14,88 @@ export function keyReads({ stats, clients }: ServerContext): {
 }
 
 /** Resets the counters of the server, the replica and each client. */
-export function resetCounters({ stats, clients, replica }: ServerContext): void {
+export function resetCounters(server: ServerContext): void {
+  const { stats, clients, replica, commandLogs } = server;
+  stats.totalsBefore = runningTotals(server);
+  commandLogs.slow.totals.clear();
   stats.reset(replica.store);
   replica.readLease?.resetCounters();
   for (const { out } of clients.values()) {
     out.hits = 0;
     out.misses = 0;
   }
+}
+
+/** Returns the counters of other modules, which CONFIG RESETSTAT cannot reset. */
+function runningTotals({ replica, parts, outputPool }: ServerContext): Totals {
+  const { replication, peerStats } = replica;
+  const { background } = replica.store;
+  const loop = parts.process.loopUsage?.();
+  return {
+    sentSnapshots: replication?.sentSnapshots ?? 0,
+    missedLogs: replication?.missedLogs ?? 0,
+    resumptions: replication?.resumptions ?? 0,
+    peerReceivedBytes: peerStats?.receivedBytes ?? 0,
+    peerSentBytes: peerStats?.sentBytes ?? 0,
+    movedRecords: background.movedRecords,
+    unmovedRecords: background.unmovedRecords,
+    droppedTrees: background.droppedTrees,
+    evictedScripts: background.evictedScripts,
+    fullExpiryBatches: background.fullExpiryBatches,
+    expiryMs: background.expiryMs,
+    largeTaken: outputPool.largeTaken,
+    largeReturned: outputPool.largeReturned,
+    iterations: loop?.iterations ?? 0,
+    busyMs: loop?.busyMs ?? 0,
+  };
+}
+
+type Totals = Record<
+  | "sentSnapshots"
+  | "missedLogs"
+  | "resumptions"
+  | "peerReceivedBytes"
+  | "peerSentBytes"
+  | "movedRecords"
+  | "unmovedRecords"
+  | "droppedTrees"
+  | "evictedScripts"
+  | "fullExpiryBatches"
+  | "expiryMs"
+  | "largeTaken"
+  | "largeReturned"
+  | "iterations"
+  | "busyMs",
+  number
+>;
+
+/** Returns the increase of `runningTotals` since CONFIG RESETSTAT. Those of replication restart when a member founds a shard. */
+export function totalsSinceReset(server: ServerContext): Readonly<Totals> {
+  const totals = runningTotals(server);
+  for (const name of Object.keys(totals) as (keyof Totals)[])
+    totals[name] = Math.max(0, totals[name] - (server.stats.totalsBefore[name] ?? 0));
+  return totals;
+}
+
+/** Takes a sample for the peak memory, the rates and the time for which memory is full. */
+export function sampleStats(server: ServerContext): void {
+  const { stats, replica, parts, coarseMs } = server;
+  stats.sample(coarseMs, server.usedBytes());
+  stats.sampleFullness(coarseMs, isMemoryFull(server));
+  const { peerStats } = replica;
+  if (peerStats !== undefined) {
+    stats.peerReceivedRate.sample(coarseMs, peerStats.receivedBytes);
+    stats.peerSentRate.sample(coarseMs, peerStats.sentBytes);
+  }
+  const loop = parts.process.loopUsage?.();
+  if (loop === undefined) return;
+  stats.iterationRate.sample(coarseMs, loop.iterations);
+  stats.busyRate.sample(coarseMs, loop.busyMs);
+}
+
+/** Whether writes are refused for lack of memory, or eviction has not kept the data within maxmemory. */
+export function isMemoryFull({ settings, budget, evictor }: ServerContext): boolean {
+  if (settings.maxmemoryBytes === 0) return false;
+  const { availableBytes, countedBytes } = budget.assess();
+  return evictor.isOn ? countedBytes > settings.maxmemoryBytes : availableBytes < 0;
 }

@@ -24,6 +24,8 @@ interface KnownScript {
  * and the source.
  */
 export class Scripts {
+  /** Local: the number of scripts from EVAL that were evicted since startup. */
+  evicted = 0;
   /** All scripts by SHA-1 digest. `#evaluated` holds those from EVAL, ordered by `usedAt`. */
   readonly #known = new Map<string, KnownScript>();
   readonly #evaluated = new Map<string, KnownScript>();
@@ -92,6 +94,7 @@ export class Scripts {
     ) {
       const [oldest, script] = this.#evaluated.entries().next().value!;
       this.#remove(oldest, script);
+      this.evicted++;
     }
   }
 

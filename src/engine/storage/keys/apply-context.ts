@@ -1,3 +1,4 @@
+import type { MemoryCounters } from "../memory/counters.ts";
 import { clusterTimeOf } from "./deadline.ts";
 
 /**
@@ -33,6 +34,7 @@ export interface ApplyContext {
   isTight: boolean;
   /** Whether a transaction is running. Records that it replaces or removes stay in memory, so that it can be undone. */
   isUndoable: boolean;
+  readonly counters?: MemoryCounters;
 }
 
 /**

@@ -80,6 +80,18 @@ export class Deadlines {
     }
   }
 
+  /** Returns the deadlines of up to `count` evenly spaced records, in cluster time. */
+  spacedSample(count: number): number[] {
+    const deadlines: number[] = [];
+    const { size } = this;
+    const length = Math.min(count, size);
+    for (let i = 0; i < length; i++)
+      this.sample(Math.floor(((i + 0.5) * size) / length), 1, (handle) => {
+        deadlines.push(clusterTimeOf(deadlineOf(this.#arena, handle), this.#context.wallAheadMs));
+      });
+    return deadlines;
+  }
+
   /** Sets the deadline of a record that had none. Its header must have space for one. */
   add(handle: number, deadline: number): void {
     this.#write(handle, deadline);

@@ -54,6 +54,11 @@ export class Index {
     return this.#next !== undefined;
   }
 
+  /** The memory of the old table during a resize, or 0. */
+  get oldTableBytes(): number {
+    return this.#next === undefined ? 0 : this.#current.residentBytes;
+  }
+
   /** Number of slots. During a resize, this is the capacity of the new table. */
   get capacity(): number {
     return (this.#next ?? this.#current).capacity;

@@ -70,7 +70,12 @@ export class RecordStore {
     this.finder = new KeyFinder(this.arena, segments, hashKey);
     this.index = this.finder.index;
     this.deadlines = new Deadlines(this.arena, context);
-    this.defragmenter = new Defragmenter(this.arena, context, (from) => this.#relocate(from));
+    this.defragmenter = new Defragmenter(
+      this.arena,
+      context,
+      (from) => this.#relocate(from),
+      context.counters,
+    );
   }
 
   get residentBytes(): number {

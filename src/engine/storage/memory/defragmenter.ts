@@ -1,4 +1,5 @@
 import type { Arena } from "./arena.ts";
+import type { MemoryCounters } from "./counters.ts";
 import { type Pressure, Waste } from "./waste.ts";
 
 /** Maximum number of records moved, or pages checked, per step. A step also ends after `bytesPerStep`. */
@@ -16,6 +17,7 @@ const bytesPerTick = 1 << 16;
 export class Defragmenter {
   readonly #arena: Arena;
   readonly #waste: Waste;
+  readonly #counters: MemoryCounters | undefined;
   readonly #relocate: (handle: number) => number;
   /** The number of the page that is being emptied; 0: none. */
   #page = 0;
@@ -28,10 +30,21 @@ export class Defragmenter {
   /**
    * `relocate` moves a record to another page and returns its size in bytes, or 0 if no page is available.
    */
-  constructor(arena: Arena, pressure: Pressure, relocate: (handle: number) => number) {
+  constructor(
+    arena: Arena,
+    pressure: Pressure,
+    relocate: (handle: number) => number,
+    counters?: MemoryCounters,
+  ) {
+    this.#counters = counters;
     this.#arena = arena;
     this.#waste = new Waste(arena, pressure);
     this.#relocate = relocate;
+  }
+
+  /** Whether a page is being emptied, or enough memory is in free slots to start on one. */
+  get isRunning(): boolean {
+    return this.#page !== 0 || this.#waste.isHigh();
   }
 
   /** Moves a few records, or looks for a sparse page. Returns the bytes that were moved. */
@@ -75,6 +88,8 @@ export class Defragmenter {
         ? this.#arena.nextInPage(this.#page, this.#unit)
         : 0;
       const bytes = handle === 0 ? 0 : this.#relocate(handle);
+      if (handle !== 0 && this.#counters !== undefined)
+        this.#counters[bytes === 0 ? "unmovedRecords" : "movedRecords"]++;
       if (bytes === 0) {
         if (handle !== 0) this.#waste.accept();
         this.#arena.reopen(this.#page);

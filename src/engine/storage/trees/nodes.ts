@@ -1,6 +1,7 @@
 import { assert } from "../../../base/assert.ts";
 import { emptied, emptyList } from "../../../base/emptied.ts";
 import { Arena } from "../memory/arena.ts";
+import type { MemoryCounters } from "../memory/counters.ts";
 import { pagesAmple } from "../memory/demand.ts";
 import { type PagePool, pageBytes } from "../memory/pages.ts";
 import { firstByte } from "../memory/record.ts";
@@ -15,7 +16,11 @@ import { NodeDefragmenter, type VisitTrees } from "./node-defragmenter.ts";
  * `Keyspace` satisfies this interface.
  */
 export interface Readers {
-  readonly context: { readonly revision: number; readonly isUndoable: boolean };
+  readonly context: {
+    readonly revision: number;
+    readonly isUndoable: boolean;
+    readonly counters?: MemoryCounters;
+  };
   readonly saver: { readonly revision: number } | undefined;
   /** `Nodes` sets this when it has something to commit. */
   hasUncommitted?: boolean;
@@ -177,7 +182,13 @@ export class Nodes {
   drop(root: number, height: number, { prefixBytes }: Shape): void {
     const list = this.#readers.context.isUndoable ? this.#dropped : this.#garbage;
     if (root !== 0) list.push(root, height, prefixBytes);
+    if (root !== 0 && list === this.#garbage) this.#countDropped(1);
     this.#noteChange();
+  }
+
+  #countDropped(trees: number): void {
+    const { counters } = this.#readers.context;
+    if (counters !== undefined) counters.droppedTrees += trees;
   }
 
   #noteChange(): void {
@@ -189,6 +200,7 @@ export class Nodes {
     if (this.#made.size + this.#replaced.length + this.#dropped.length === 0) return;
     for (const handle of this.#replaced) this.#free(handle);
     for (const number of this.#dropped) this.#garbage.push(number);
+    if (this.#dropped.length > 0) this.#countDropped(this.#dropped.length / 3);
     this.#forgetTransaction();
   }
 
@@ -212,6 +224,11 @@ export class Nodes {
     for (const handle of this.#heldBySnapshot) this.#garbage.push(handle, 0, 0);
     this.#heldBySnapshot = [];
     this.savedBytes = 0;
+  }
+
+  /** The number of trees and subtrees that wait to be freed. */
+  get garbageTrees(): number {
+    return this.#garbage.length / 3;
   }
 
   get hasGarbage(): boolean {

@@ -16,7 +16,7 @@ import { writeHelp } from "../help.ts";
 /** CLUSTER: shows the shards as those of Redis Cluster. A leader is the master of its slots, and the other members are its replicas. */
 export const clusterHandlers: Readonly<Record<string, LocalHandler>> = {
   "cluster|help": requiringCluster(({ out }) => writeHelp(out, commandNamed("cluster")!)),
-  "cluster|info": afterElection(({ out }, map) => out.verbatim("txt", infoText(map))),
+  "cluster|info": afterElection(({ out, server }, map) => out.verbatim("txt", infoText(server, map))),
   "cluster|keyslot": requiringCluster(({ out }, _topology, args) => {
     out.integer(keySlot(args.bytes, args.start[2]!, args.end[2]!));
   }),
@@ -201,7 +201,8 @@ function writeReplicas({ out, server }: ClientContext, { shards }: SlotMap, args
 }
 
 /** The state is "ok" while any shard has a leader, as with `cluster-require-full-coverage no` in Redis. */
-function infoText({ shards, own }: SlotMap): string {
+function infoText({ replica }: ServerContext, { shards, own }: SlotMap): string {
+  const { sentMessages = 0, receivedMessages = 0 } = replica.peerStats ?? {};
   const served = shards.reduce((sum, { first, last, isUp }) => sum + (isUp ? last - first + 1 : 0), 0);
   const fields = [
     ["cluster_state", served === 0 ? "fail" : "ok"],
@@ -213,8 +214,8 @@ function infoText({ shards, own }: SlotMap): string {
     ["cluster_size", shards.length],
     ["cluster_current_epoch", Math.max(...shards.map(({ term }) => term))],
     ["cluster_my_epoch", own.term],
-    ["cluster_stats_messages_sent", 0],
-    ["cluster_stats_messages_received", 0],
+    ["cluster_stats_messages_sent", sentMessages],
+    ["cluster_stats_messages_received", receivedMessages],
     ["total_cluster_links_buffer_limit_exceeded", 0],
   ];
   return fields.map(([name, value]) => `${name}:${value}\r\n`).join("");

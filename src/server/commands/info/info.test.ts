@@ -11,7 +11,7 @@ import { version } from "../../../base/version.ts";
 testBesideRedis({
   "INFO of sections that are the same everywhere": [
     "set k v",
-    "set t v px 1000000",
+    "set t v",
     "select 2",
     "set k v",
     "info cluster",
@@ -92,6 +92,8 @@ test("INFO contains the fields that clients and tools read", async () => {
     used_cpu_user: /^\d+\.\d{6}$/,
     used_cpu_sys: /^\d+\.\d{6}$/,
     cluster_enabled: "0",
+    eventloop_duration_sum: /^[1-9]\d*$/,
+    executable: /node/,
     eventloop_delay_max_ms: /^\d+\.\d\d$/,
   };
   for (const [name, value] of Object.entries(expected)) {
@@ -309,6 +311,21 @@ test("INFO shows the rate of the last second and a half, and memory that was in 
   const after = fieldsOf(await client.call("info", "memory"));
   assert.ok(Number(before.get("used_memory_dataset")) >= 8_000_000);
   assert.ok(Number(after.get("used_memory_peak")) >= Number(after.get("used_memory")));
+});
+
+test("the error codes of scripts cannot break a line", async () => {
+  await using node = await LiveServer.start();
+  using client = await RawClient.connect(node.port);
+  for (const code of ["a:b", "a#b", "a\\rb", "a\\11b", "a\\133b", "a\\226\\128\\168b", "\\195\\137"])
+    await client.call("eval", `return {err = "${code} text"}`, "0");
+  assert.equal(
+    Buffer.from(await converse(node.port, ["info errorstats"]), "latin1")
+      .toString()
+      .split("\r\n")
+      .slice(2, -3)
+      .join(" "),
+    "errorstat_a_b:count=6 errorstat_É:count=1",
+  );
 });
 
 test("in RESP3 INFO is a verbatim string", async () => {
