@@ -1,5 +1,6 @@
-import { spawn } from "node:child_process";
+import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
+import { constants } from "node:os";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { KvorumError } from "../base/errors.ts";
 import { HeapLimitError, largerHeapOption } from "../platform/heap-limit.ts";
@@ -13,15 +14,27 @@ import { printNotes } from "./print/output.ts";
 export async function withEnoughHeap(task: () => Promise<void>): Promise<void> {
   const option = largerHeapOption();
   if (option === undefined) return task();
+  let child: ChildProcess | undefined;
+  let isInterrupted = false;
+  // One listener spans both attempts, so that no signal is lost between them.
+  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
+    const listenersWithoutTask = process.listenerCount(signal) + 1;
+    process.on(signal, () => {
+      isInterrupted = true;
+      if (child !== undefined) child.kill(signal);
+      else if (process.listenerCount(signal) === listenersWithoutTask)
+        process.exit(128 + constants.signals[signal]);
+    });
+  }
   if (await fitsInHeap(task)) return;
+  if (isInterrupted) throw new KvorumError("ERR", "interrupted");
   await printNotes(["starting again with a larger JavaScript heap"]);
   // Free the memory of the first attempt, which its error references until this turn ends.
   await nextTurn();
   systemProcess.heap?.collect();
-  const child = spawn(process.execPath, [...process.execArgv, option, ...process.argv.slice(1)], {
+  child = spawn(process.execPath, [...process.execArgv, option, ...process.argv.slice(1)], {
     stdio: "inherit",
   });
-  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => child.kill(signal));
   const [code, signal] = await once(child, "exit");
   if (code === null) throw new KvorumError("ERR", `the command was terminated by ${signal}`);
   process.exit(code);

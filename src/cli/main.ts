@@ -1,4 +1,3 @@
-import "./first-process.ts";
 import { isOptionalPortVariable } from "../settings/variables.ts";
 import { exitCodes } from "./failure.ts";
 import { run } from "./program.ts";
