@@ -61,7 +61,19 @@ export const summaries = {
   lowSpace: "disk space is low",
   mismatch: "data differs from another member's",
   expired: "a certificate has expired",
+  shutdown: "shutting down",
 } as const;
+
+/** The alarm of a member from the start of its shutdown until it disconnects from the others. */
+export const shutdownAlarm: Alarm = {
+  severity: "warning",
+  summary: summaries.shutdown,
+  detail: "The member is completing its requests. Do not stop another member until it is back.",
+};
+
+export function isShutdownAlarm({ summary }: Alarm): boolean {
+  return summary === summaries.shutdown;
+}
 
 /** Whether an alarm must end before its member restarts: it would forget a mismatch, or exit over its certificate. */
 export function preventsRestart({ summary }: Alarm): boolean {

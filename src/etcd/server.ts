@@ -157,6 +157,11 @@ export class EtcdServer implements CallHost {
     return own.port;
   }
 
+  /** Makes the gRPC health service report NOT_SERVING. Calls are still accepted. */
+  beginShutdown(): void {
+    this.#services.health.stop();
+  }
+
   /** Stops accepting calls, completes those in flight, and ends watches and other long-running calls. */
   async close(): Promise<void> {
     if (this.#isClosing) return;
@@ -166,12 +171,15 @@ export class EtcdServer implements CallHost {
     this.#server.pause.end();
     for (const [stream, { hasBegun }] of this.#open) if (!hasBegun) stream.destroy();
     this.#gate.stop();
-    this.#services.health.stop();
+    this.beginShutdown();
     const gatewayClosed = this.#gateway.close(clock);
     for (const connection of this.#grpc) connection.closeWhenAnswered();
-    for (const endMs = clock.monotonicMs() + limits.shutdownMsMax; this.#open.size > 0; ) {
+    for (const startMs = clock.monotonicMs(); this.#open.size > 0; ) {
       for (const call of this.longCalls) call.refused(stopped);
-      if (clock.monotonicMs() > endMs) for (const stream of this.#open.keys()) stream.destroy();
+      if (clock.monotonicMs() > startMs + limits.shutdownMsMax) {
+        await this.#server.shutdown.awaitWrites(startMs, () => this.#open.size > 0);
+        for (const stream of this.#open.keys()) stream.destroy();
+      }
       await sleep(clock, 1);
     }
     await gatewayClosed;

@@ -1,70 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SimDisk } from "../../sim/disk/disk.ts";
-import { Prng } from "../../sim/prng.ts";
 import { MemoryNet } from "../../test/support/server/memory-net.ts";
+import { Machine } from "../../test/support/server/virtual-machine.ts";
 import { until } from "../../test/support/until.ts";
 import { VirtualTime } from "../../test/support/virtual-time.ts";
 import { lowerLimits } from "../../test/support/with-limits.ts";
 import { sleep } from "../platform/clock.ts";
-import { silentLogger } from "../platform/logger.ts";
-import type { ListenOptions } from "../platform/net/net.ts";
-import { systemProcess } from "../platform/process.ts";
 import { call } from "../replica/caller.ts";
-import { readConfig } from "./config.ts";
-import { type RunningNode, startNode } from "./node.ts";
-
-/** A machine on virtual time whose node n1 has the client port 7001, the peer port 17001 and the REST port 8001. */
-class Machine {
-  /** What has happened to the REST port. */
-  readonly events: string[] = [];
-  readonly errors: string[] = [];
-  readonly disk: SimDisk;
-  diskMs = 0;
-  isPortTaken = (_port: number): boolean => false;
-  readonly #time: VirtualTime;
-  readonly #net: MemoryNet;
-  readonly #number: number;
-
-  constructor(time: VirtualTime, net: MemoryNet = new MemoryNet(time), number: number = 1) {
-    this.#time = time;
-    this.#net = net;
-    this.#number = number;
-    const nextTurn = (task: () => void): void => void time.after(this.diskMs, task);
-    this.disk = new SimDisk({ turns: { nextTurn, after: (ms, task) => time.after(ms, task) } });
-  }
-
-  start(flags: Readonly<Record<string, string>> = {}): Promise<RunningNode> {
-    const number = this.#number;
-    const own = {
-      id: `n${number}`,
-      listen: `127.0.0.1:700${number}`,
-      "rest-listen": `127.0.0.1:800${number}`,
-    };
-    const { config } = readConfig({ flags: { ...own, data: "/data", ...flags }, environment: {} });
-    const listen = async (options: ListenOptions) => {
-      if (this.isPortTaken(options.port)) throw new Error(`${options.port} is in use`);
-      const listener = await this.#net.listen(options);
-      if (options.flag !== "--rest-listen") return listener;
-      this.events.push("open");
-      return { ...listener, close: async () => void this.events.push("close") };
-    };
-    return startNode(
-      config,
-      { ...silentLogger, error: (line) => this.errors.push(line) },
-      {
-        ...{
-          clock: this.#time,
-          disk: this.disk,
-          net: { listen },
-          dialer: this.#net,
-          random: new Prng(number),
-        },
-        process: { ...systemProcess, heap: undefined },
-      },
-    );
-  }
-}
+import type { RunningNode } from "./node.ts";
 
 test("the REST port is closed while a node loads, unless it has no other member", async () => {
   using time = new VirtualTime();

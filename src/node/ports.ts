@@ -21,6 +21,8 @@ export interface Ports {
 /** One port of a node, or a group of ports that open together. */
 interface Port {
   listen(): Promise<unknown>;
+  /** Tells clients that subscribe to the node's health that it is stopping. */
+  beginShutdown?(): void;
   /** Completes the accepted requests, while the server still executes commands. */
   drain?(): Promise<void>;
   /** Closes a port that answers health checks until the shutdown is complete. */
@@ -85,6 +87,7 @@ export class NodePorts {
         async listen() {
           numbers.etcd = await etcd.listen(etcdListen, config.etcdAnnounce);
         },
+        beginShutdown: () => etcd.beginShutdown(),
         drain: () => etcd.close(),
       },
       rest && {
@@ -127,6 +130,10 @@ export class NodePorts {
   /** Opens the ports that stay closed while the member loads its data, once it has caught up. Rejects like `listen`. */
   async resume(): Promise<void> {
     await this.#rest?.resume();
+  }
+
+  beginShutdown(): void {
+    for (const port of this.#ports) port.beginShutdown?.();
   }
 
   /** Completes the accepted requests of the ports that use the server. Call this before the server closes. */

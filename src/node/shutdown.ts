@@ -24,17 +24,22 @@ export interface NodeParts {
 
 /** Stops a running node. With `saves`, it writes a snapshot. `ending` is undefined for a requested shutdown. */
 export async function shutDown(parts: NodeParts, saves: boolean, ending: Ending | undefined): Promise<void> {
-  const { health, storage, archiver, server, shards } = parts;
+  const { health, storage, archiver, server, shards, ports } = parts;
   // Keep the process alive: shutdown can wait for a timeout after all sockets have closed, and Node.js
   // would then exit with code 13 (unsettled top-level await).
   const awake = stayAwake();
   try {
-    health.close();
+    server.shutdown.begin();
+    ports.beginShutdown();
     if (ending === undefined) {
+      // The other members must know before the client port closes, because `kvorum status` then relies on them.
+      const announced = withTimeout(server.clock, limits.shutdownNoticeMsMax, health.announceShutdown());
       await archiver?.beginShutdown();
       await storage.handOver();
       await shards?.requests.askOwn("depart", {});
-    } else if (ending.removal !== undefined) {
+      await announced;
+    } else health.close();
+    if (ending?.removal !== undefined) {
       // A removed member receives no more entries, so its pending commands could only time out.
       for (const client of server.clients.values()) if (client.mayWait) client.close("now");
       storage.abort();
@@ -47,7 +52,7 @@ export async function shutDown(parts: NodeParts, saves: boolean, ending: Ending 
 
 /** Closes a node, after a shutdown or a failed startup. With `archives`, it first archives the rest of its log. */
 export async function closeParts(
-  { tls, storage, backups, archiver, server, shards, ports }: NodeParts,
+  { tls, health, storage, backups, archiver, server, shards, ports }: NodeParts,
   { saves, archives }: { readonly saves: boolean; readonly archives: boolean },
 ): Promise<void> {
   server.pause.end();
@@ -58,6 +63,7 @@ export async function closeParts(
   await server.close();
   shards?.close();
   await archiver?.close(archives);
+  health.close();
   await storage.close(saves);
   await ports.close();
   tls?.close();

@@ -111,6 +111,10 @@ export class DurableReplica implements Replica {
     return this.member?.stall;
   }
 
+  get oldestWriteMs(): number | undefined {
+    return this.member?.oldestWriteMs;
+  }
+
   get isCatchingUp(): boolean {
     return this.member?.isCatchingUp ?? true;
   }

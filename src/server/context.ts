@@ -43,6 +43,7 @@ import type { EtcdDatabase } from "./settings/etcd-database.ts";
 import type { MemoryReport } from "./settings/memory-report.ts";
 import type { ReplicatedSettings } from "./settings/replicated-settings.ts";
 import type { ShardDirectory, SharedState, VoterShortage } from "./shards.ts";
+import type { Shutdown } from "./shutdown.ts";
 import type { CommandLogs } from "./stats/command-log.ts";
 import type { LatencyMonitor } from "./stats/latency.ts";
 import type { Stats } from "./stats/stats.ts";
@@ -143,6 +144,7 @@ export interface ServerContext {
   readonly leaseHolders: LeaseHolders;
   readonly missingKeys: MissingKeys;
   readonly pause: ClientPause;
+  readonly shutdown: Shutdown;
   readonly messages: PubSubHub;
   readonly tracking: Tracking;
   readonly clientMemory: ClientMemory;

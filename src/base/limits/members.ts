@@ -137,6 +137,8 @@ export const memberLimits = {
    * other members are also stopping.
    */
   handOverMsMax: 300,
+  /** How long a shutdown waits for the other members to confirm its alarm. It takes three round trips. */
+  shutdownNoticeMsMax: 500,
   /** Maximum number of connections to the peer port that have not finished their handshake. */
   peerGreetingsMax: 64,
   /**

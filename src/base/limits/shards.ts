@@ -95,4 +95,9 @@ export const shardLimits = {
   linkRenewalMs: 20_000,
   /** A member that has departed serves links again after this time, in case its removal was abandoned. */
   departureMs: 15_000,
+  /**
+   * A departing member replies after this time even if it still has commands. A removal then asks again, and a
+   * shutdown waits for them while it closes its ports.
+   */
+  departureReplyMsMax: 2_000,
 } as const;

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { refusalAlarm } from "../../base/health.ts";
+import { refusalAlarm, shutdownAlarm } from "../../base/health.ts";
 import type { ClusterStatus } from "../../remote/cluster-status.ts";
 import { checkFailures } from "./status-check.ts";
 
@@ -28,12 +28,18 @@ test("a member may be stopped if no other is restarting, and writes would contin
   const alarm = (summary: string) => ({ alarms: [{ severity: "critical", summary }] });
   const [restarting, gone] = [29_999, 30_000].map((heardMs) => ({ report: undefined, heardMs }));
   const failed = { ...alarm("commands are refused"), report: { state: "MISCONF" } };
+  const stopping = { alarms: [shutdownAlarm], report: { state: "ok", notReady: shutdownAlarm.summary } };
+  const withoutClientPort = { ...stopping, report: undefined, heardMs: 0, isConnected: true };
   for (const [voters, third, expected] of [
     [3, alarm("memory is full"), ""],
     [3, alarm("a certificate has expired"), "n3: a certificate has expired"],
     [3, alarm("data differs from another member's"), "n3: data differs from another member's"],
     [3, gone, "n3 does not answer"],
     [3, failed, "n3: commands are refused"],
+    [3, stopping, "n3: shutting down"],
+    [3, withoutClientPort, "n3: shutting down"],
+    [5, stopping, "n3: shutting down"],
+    [5, withoutClientPort, "n3: shutting down"],
     [5, gone, ""],
     [5, failed, ""],
     [5, restarting, "n3 does not answer"],
@@ -77,4 +83,9 @@ test("every shard is checked", () => {
     "shard 1: n3 does not answer",
     "shard 2: refused",
   ]);
+});
+
+test("a member that is shutting down is expected back even if it has a critical alarm", () => {
+  const alarms = [shutdownAlarm, { severity: "critical", summary: "memory is full" }];
+  assert.notDeepEqual(checkFailures(clusterWith({ alarms }, 5), undefined, "availability"), []);
 });

@@ -1,4 +1,4 @@
-import { countVoters, isClusterUnknown, preventsRestart } from "../../base/health.ts";
+import { countVoters, isClusterUnknown, isShutdownAlarm, preventsRestart } from "../../base/health.ts";
 import type { ClusterStatus, MemberStatus } from "../../remote/cluster-status.ts";
 import type { ShardStatus } from "./shard-status.ts";
 import { hasCriticalAlarm, healthOf, memberHealthOf, participantsOf } from "./status-health.ts";
@@ -58,6 +58,7 @@ function reasonsNotToStop(cluster: ClusterStatus): string[] {
 
 /** Whether a member that does not serve is expected to do so again without an operator. */
 function mayReturn(member: MemberStatus): boolean {
-  const { report, heardMs = 0 } = member;
+  const { report, alarms, heardMs = 0 } = member;
+  if (alarms.some(isShutdownAlarm)) return true;
   return (report !== undefined || heardMs < restartMsMax) && !hasCriticalAlarm(member);
 }

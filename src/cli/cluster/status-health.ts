@@ -1,4 +1,11 @@
-import { assessHealth, type Health, healthFrom, type MemberHealth, type Problem } from "../../base/health.ts";
+import {
+  assessHealth,
+  type Health,
+  healthFrom,
+  isShutdownAlarm,
+  type MemberHealth,
+  type Problem,
+} from "../../base/health.ts";
 import type { ClusterStatus, MemberStatus } from "../../remote/cluster-status.ts";
 import { lagText } from "./lag-text.ts";
 
@@ -48,7 +55,8 @@ export function hasRecentContact({ heardMs, isConnected, report }: MemberStatus)
 
 /** Alarms such as full memory do not impair a member, because it still counts toward a quorum. */
 function impairmentOf(member: MemberStatus, leader: string): MemberHealth["impairment"] {
-  const { report } = member;
+  const { report, alarms } = member;
+  if (alarms.some(isShutdownAlarm)) return "doubtful";
   if (report === undefined)
     return hasCriticalAlarm(member) || catchUpProblem(member) ? "doubtful" : undefined;
   // A member with an almost full disk stores the writes of others until its reserve is used up.

@@ -77,8 +77,10 @@ export async function runMachine(
   const failure = await ended;
   // Assignments that arrive during the shutdown must not create the file.
   isMarkedReady = true;
-  if (readyFile !== undefined) await removeIfExists(systemDisk, readyFile).catch(() => {});
-  const isClean = await supervisor.stop();
+  const [isClean] = await Promise.all([
+    supervisor.stop(),
+    readyFile !== undefined && removeIfExists(systemDisk, readyFile).catch(() => {}),
+  ]);
   if (failure !== undefined) throw failure;
   if (!isClean) throw new ReportedError("a member did not stop cleanly");
   logger.info("stopped");

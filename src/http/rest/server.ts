@@ -95,7 +95,10 @@ export class RestServer {
   async close(): Promise<void> {
     this.#isClosing = true;
     await this.#listener?.drain?.();
-    await drainAll(this.#server.clock, limits.drainMsMax, () => this.#connections.values());
+    const { clock, shutdown } = this.#server;
+    const startMs = clock.monotonicMs();
+    await drainAll(clock, limits.drainMsMax, () => this.#connections.values());
+    await shutdown.awaitWrites(startMs, () => this.#connections.size > 0);
     this.#isClosed = true;
     for (const connection of this.#connections.values()) connection.interrupt();
     this.#gate.stop();

@@ -1,4 +1,4 @@
-import { type Alarm, notJoinedAlarm, refusalAlarm, summaries } from "../../base/health.ts";
+import { type Alarm, notJoinedAlarm, refusalAlarm, shutdownAlarm, summaries } from "../../base/health.ts";
 import type { PeerNetwork } from "../../peers/network.ts";
 import { corrupt, loading } from "../../replica/errors.ts";
 import { stallTexts } from "../../server/cluster/readiness.ts";
@@ -35,6 +35,7 @@ export class LocalAlarms {
   current(): Alarm[] {
     const server = this.#server;
     return [
+      server.shutdown.hasBegun ? shutdownAlarm : undefined,
       stateAlarm(server),
       unavailabilityAlarm(server),
       stallAlarm(server),

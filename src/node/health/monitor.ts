@@ -1,5 +1,5 @@
 import { parseAddress } from "../../base/address.ts";
-import type { Alarm } from "../../base/health.ts";
+import { type Alarm, isShutdownAlarm } from "../../base/health.ts";
 import { limits } from "../../base/limits.ts";
 import { rulesAt } from "../../engine/version.ts";
 import type { PeerNetwork } from "../../peers/network.ts";
@@ -42,6 +42,7 @@ export class HealthMonitor implements HealthView {
   readonly #received = new Map<NodeId, Report>();
   readonly #sent = new Map<NodeId, Report>();
   readonly #sending = new Set<NodeId>();
+  #server: ServerContext | undefined;
   #local: LocalAlarms | undefined;
   #network: PeerNetwork | undefined;
   #leaderId: NodeId | undefined;
@@ -56,6 +57,7 @@ export class HealthMonitor implements HealthView {
 
   /** Starts checking and sending alarms. `network` is undefined for a node that cannot have peers. */
   start(server: ServerContext, network: PeerNetwork | undefined): void {
+    this.#server = server;
     this.#local = new LocalAlarms(server, network);
     this.#network = network;
     const vitals = new Vitals(server);
@@ -76,14 +78,25 @@ export class HealthMonitor implements HealthView {
     let alarms: readonly Alarm[] = [];
     const checking = this.#clock.every(checkMs, () => {
       vitals.writeDelay.watch();
+      this.#forgetStopped();
       const isHealthy = alarms.length === 0 && server.replica.stall === undefined;
       if (!throttle.isDue(isHealthy ? server.activityCount : undefined)) return;
       alarms = this.alarmsOf(this.#id);
-      const { status } = server.replica;
-      this.#leaderId = status?.leaderId;
-      for (const { id } of status?.configuration.members ?? []) void this.#send(id, alarms);
+      this.#leaderId = server.replica.status?.leaderId;
+      void this.#sendToAll(alarms);
     });
     this.#timers = [measuring, checking];
+  }
+
+  /**
+   * Stops measuring, and sends the current alarms until `close`. Call this once the server's shutdown has begun.
+   * Resolves when the connected members have replied.
+   */
+  async announceShutdown(): Promise<void> {
+    this.close();
+    const alarms = this.alarmsOf(this.#id);
+    this.#timers = [this.#clock.every(checkMs, () => void this.#sendToAll(alarms))];
+    await this.#sendToAll(alarms);
   }
 
   close(): void {
@@ -126,6 +139,17 @@ export class HealthMonitor implements HealthView {
     if (this.isConnected(from) && Array.isArray(alarms))
       this.#received.set(from, { alarms: alarms.filter(isAlarm), atMs: this.#clock.monotonicMs() });
     return {};
+  }
+
+  /** Drops the alarms of members that have completed their shutdown. After a restart, they would not retract them. */
+  #forgetStopped(): void {
+    for (const [id, { alarms }] of this.#received)
+      if (!this.isConnected(id) && alarms.some(isShutdownAlarm)) this.#received.delete(id);
+  }
+
+  async #sendToAll(alarms: readonly Alarm[]): Promise<void> {
+    const members = this.#server?.replica.status?.configuration.members ?? [];
+    await Promise.all(members.map(({ id }) => this.#send(id, alarms)));
   }
 
   async #send(id: NodeId, alarms: readonly Alarm[]): Promise<void> {

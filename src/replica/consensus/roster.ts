@@ -76,6 +76,11 @@ export class Roster {
     );
   }
 
+  /** Whether a member has refused a connection since its last message. */
+  hasExited(id: NodeId): boolean {
+    return this.#refused.has(id);
+  }
+
   /** Whether so many voters have exited that the others are no majority. */
   get hasQuorumExited(): boolean {
     const voters = this.#node.configuration.members.filter(({ isVoter }) => isVoter);

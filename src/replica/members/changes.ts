@@ -32,8 +32,14 @@ interface Transfer extends Waiting {
 /** A membership change that waits for its entry to be committed. */
 type Proposed = Waiting & EntryId;
 
-/** The time for which a removal waits until the member has applied its own writes. It exceeds a slow commit. */
-const drainMsMax = 1_000;
+/** An entry that may contain a member's writes, and when this leader appended or inherited it (monotonic ms). */
+interface Appended {
+  readonly index: LogIndex;
+  readonly atMs: number;
+}
+
+/** A removal waits this long even for a write that is older than the write timeout, since a committed one does not fail. */
+const drainMsMin = 1_000;
 
 /**
  * Tracks the membership changes and leadership transfers that an operator requests, until their outcome is
@@ -44,9 +50,9 @@ export class MembershipChanges {
   #proposed: Proposed[] = [];
   #transfers: Transfer[] = [];
   /** The last entry that this node has appended for each other member. */
-  readonly #lastForwarded = new Map<NodeId, LogIndex>();
+  readonly #lastForwarded = new Map<NodeId, Appended>();
   /** The last entry of earlier leaders. Any member may have forwarded it. */
-  #lastInherited: LogIndex = 0;
+  #lastInherited: Appended = { index: 0, atMs: 0 };
   /** The member whose removal waits for its writes. A removed member gets no entries, so their replies would be lost. */
   #draining: (Waiting & { readonly id: NodeId }) | undefined;
 
@@ -76,7 +82,7 @@ export class MembershipChanges {
 
   /** Records that this leader has appended a member's batch. */
   forwarded(from: NodeId, index: LogIndex): void {
-    this.#lastForwarded.set(from, index);
+    this.#lastForwarded.set(from, { index, atMs: this.#nowMs });
   }
 
   /** Called when this node has become the leader and appended the first entry of its term. */
@@ -84,21 +90,27 @@ export class MembershipChanges {
     this.#lastForwarded.clear();
     const index = this.#parts.consensus.status().lastIndex - 1;
     // Entry 1 is the initial configuration.
-    this.#lastInherited = index > 1 ? index : 0;
+    this.#lastInherited = { index: index > 1 ? index : 0, atMs: this.#nowMs };
   }
 
   #isDrained(id: NodeId): boolean {
     const { consensus, reports } = this.#parts;
     const stored = consensus.status().peers.find((peer) => peer.id === id)?.match;
-    if (stored === undefined || consensus.roster.isAbsent(id)) return true;
-    const lastIndex = this.#lastForwarded.get(id) ?? this.#lastInherited;
-    return Math.min(reports.indexOf(id, stored), consensus.commitIndex) >= lastIndex;
+    if (stored === undefined || consensus.roster.hasExited(id)) return true;
+    return Math.min(reports.indexOf(id, stored), consensus.commitIndex) >= this.#lastOf(id).index;
   }
 
-  #removeIfDrained(): void {
+  #lastOf(id: NodeId): Appended {
+    return this.#lastForwarded.get(id) ?? this.#lastInherited;
+  }
+
+  #removeIfDrained(timeoutMs: number): void {
     if (this.#draining === undefined) return;
     const { id, sinceMs, resolve, reject } = this.#draining;
-    if (!this.#isDrained(id) && this.#nowMs - sinceMs < drainMsMax) return;
+    // A silent member may only be waiting for its disk, so its recent writes count too.
+    const graceMs = this.#parts.consensus.roster.isAbsent(id) ? 0 : drainMsMin;
+    const endMs = Math.max(sinceMs + graceMs, this.#lastOf(id).atMs + timeoutMs);
+    if (!this.#isDrained(id) && this.#nowMs < endMs) return;
     this.#draining = undefined;
     this.#propose({ type: "remove", id }).then(resolve, reject);
   }
@@ -155,7 +167,7 @@ export class MembershipChanges {
 
   /** Rejects changes older than `timeoutMs` with UNKNOWN_OUTCOME, and advances transfers. Called at each tick. */
   tick(timeoutMs: number): void {
-    this.#removeIfDrained();
+    this.#removeIfDrained(timeoutMs);
     if (this.#proposed.length === 0 && this.#transfers.length === 0) return;
     const before = this.#nowMs - timeoutMs;
     for (const one of this.#proposed) if (one.sinceMs < before) one.reject(unknown("the membership change"));

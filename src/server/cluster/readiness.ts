@@ -1,3 +1,4 @@
+import { summaries } from "../../base/health.ts";
 import type { Stall } from "../../replica/contract.ts";
 import type { ServerContext } from "../context.ts";
 import { topologyOf } from "./topology.ts";
@@ -34,6 +35,7 @@ export const stallTexts: Readonly<
 
 /** The reason why this node cannot serve reads and writes now; "" if it can. */
 export function unreadiness(server: ServerContext): string {
+  if (server.shutdown.hasBegun) return summaries.shutdown;
   const { availability, stall, isCatchingUp } = server.replica;
   const reason = availability.writeError;
   if (reason !== undefined) return reason;

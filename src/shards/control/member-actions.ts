@@ -6,6 +6,7 @@ import { homeShard, type ShardMember } from "../../protocol/shard-map.ts";
 import type { Administration } from "../../replica/contract.ts";
 import { accessDescriber } from "../../server/access/port-access.ts";
 import type { ShardParts } from "../parts.ts";
+import { awaitDeparture } from "../routing/departure.ts";
 
 /** A voter gets the leadership only if it lags by less than this, because writes wait until it has caught up. */
 const transferLagMsMax = 250;
@@ -23,7 +24,15 @@ export function addMemberActions(parts: ShardParts): void {
     merged: own.state.ownership.merged,
     isSupported: rulesAt(parts.server.replica.store.version).shardMerges,
   }));
-  requests.onLeaderAction("move-member", (request) => moveMember(parts, request));
+  // The controller repeats a slow request. A second removal would be refused, and undo the departure of the first.
+  let dismissal: Promise<MoveProgress> | undefined;
+  const dismissOnce = (id: string): Promise<MoveProgress> => {
+    dismissal = dismiss(parts, id).finally(() => {
+      dismissal = undefined;
+    });
+    return dismissal;
+  };
+  requests.onLeaderAction("move-member", (request) => dismissal ?? moveMember(parts, request, dismissOnce));
   requests.onLeaderAction("transfer", async ({ id }) => {
     if (id === own.id) return {};
     const administration = administrationOf(parts);
@@ -40,6 +49,7 @@ export function addMemberActions(parts: ShardParts): void {
 async function moveMember(
   parts: ShardParts,
   { add, remove, undo, keepsLearner }: MoveRequest,
+  dismissOnce: (id: string) => Promise<MoveProgress>,
 ): Promise<MoveProgress> {
   const { members } = parts.own.info;
   const added = members.find(({ id }) => id === add);
@@ -52,7 +62,7 @@ async function moveMember(
   }
   if (added?.isVoter === false) return catchUp(parts, added, !keepsLearner);
   if (members.some(({ id }) => id === remove))
-    return undo ? onceCommitted(parts, "undone") : dismiss(parts, remove!);
+    return undo ? onceCommitted(parts, "undone") : dismissOnce(remove!);
   return onceCommitted(parts, "moved");
 }
 
@@ -80,7 +90,14 @@ async function catchUp(
 
 /** Removes a member, unless the other voters would then lack a majority. A leader transfers leadership first. */
 async function dismiss(parts: ShardParts, id: string): Promise<MoveProgress> {
-  const { own, network } = parts;
+  checkMajorityWithout(parts, id);
+  if (id === parts.own.id) await administrationOf(parts).transferLeadership();
+  else await departAndRemove(parts, id);
+  return { phase: "switching" };
+}
+
+/** Throws KvorumError unless a majority of the voters other than `id` can be reached. */
+function checkMajorityWithout({ own, network }: ShardParts, id: string): void {
   const others = own.info.members.filter((member) => member.isVoter && member.id !== id);
   const down = others.map((member) => member.id).filter((other) => other !== own.id && !network.isUp(other));
   if (2 * down.length >= others.length)
@@ -88,9 +105,6 @@ async function dismiss(parts: ShardParts, id: string): Promise<MoveProgress> {
       "ERR",
       `shard ${own.number} needs ${id} while ${down.join(", ")} cannot be reached`,
     );
-  if (id === own.id) await administrationOf(parts).transferLeadership();
-  else await departAndRemove(parts, id);
-  return { phase: "switching" };
 }
 
 /** Moves a member's clients to the others before its removal. One that is down or too old for that is removed anyway. */
@@ -100,14 +114,13 @@ async function departAndRemove(parts: ShardParts, id: string): Promise<void> {
   const peers = network.isUp(id) ? [network.addressOf(id) ?? ""] : [];
   const { epoch } = parts.own;
   const hasClusterClients = parts.own.state.isSharded || (await knowsClusterClients(parts));
-  const depart = (undo: boolean): Promise<unknown> =>
-    requests.ask(peers, undefined, "depart", { undo, isFinal: true, hasClusterClients }).catch(() => {});
-  await depart(false);
+  await awaitDeparture(parts, peers, { isFinal: true, hasClusterClients });
   try {
+    checkMajorityWithout(parts, id);
     // The checks of the caller are outdated if the members have changed meanwhile.
     if (parts.own.epoch === epoch) await administrationOf(parts).changeMembers({ type: "remove", id });
   } catch (error) {
-    void depart(true);
+    requests.ask(peers, undefined, "depart", { undo: true }).catch(() => {});
     throw error;
   }
 }

@@ -5,6 +5,7 @@ import type { MergePlan } from "../../peers/actions/operations.ts";
 import { dataSizeOf, homeShard, type ShardInfo, type Tombstones } from "../../protocol/shard-map.ts";
 import type { ShardOperation } from "../../protocol/shard-operation.ts";
 import type { ShardParts } from "../parts.ts";
+import { awaitDeparture } from "../routing/departure.ts";
 import type { Machines } from "./machines.ts";
 import { type ControlState, type MergeOperation, runningOf } from "./state.ts";
 
@@ -67,7 +68,7 @@ export async function stepMerge(
   machines: Machines,
   { state, operation, stageMs }: { state: ControlState; operation: MergeOperation; stageMs: number },
 ): Promise<MergeStep> {
-  const { directory, requests } = parts;
+  const { directory } = parts;
   const { shard, into, stage, peers } = operation;
   if (stage === "copying") {
     if (directory.successorOf(shard) === shard) return copy(parts, state, operation);
@@ -81,7 +82,7 @@ export async function stepMerge(
   const removing = { phase: "removing", percent: 100, error: "" } as const;
   if (stage === "redirecting") {
     for (const other of directory.map) if (!(await hasTombstone(parts, other.shard, shard))) return removing;
-    await Promise.allSettled(peers.map((peer) => requests.ask([peer], undefined, "depart", {})));
+    await Promise.all(peers.map((peer) => awaitDeparture(parts, [peer], {})));
     return { operation: { ...operation, stage: "erasing" } };
   }
   // A machine that is down or slow erases its member after the operation has ended.

@@ -36,32 +36,37 @@ export class VirtualNode implements AsyncDisposable {
   }
 
   connect(): Send {
-    const decoder = new ReplyDecoder("text");
-    const replies: string[] = [];
-    const pending: { readonly count: number; readonly resolve: (replies: string[]) => void }[] = [];
-    const received = (bytes: Buffer): boolean => {
-      decoder.push(Buffer.from(bytes));
-      for (let found = decoder.next(); found === REPLY || found === PUSH; found = decoder.next())
-        replies.push(decoder.value instanceof ReplyError ? `-${decoder.value.code}` : String(decoder.value));
-      while (pending[0] !== undefined && replies.length >= pending[0].count) {
-        const { count, resolve } = pending.shift()!;
-        resolve(replies.splice(0, count));
-      }
-      return true;
-    };
-    const handler = { connected() {}, drained() {}, ended() {}, closed() {}, received };
-    const stream = this.#net.connect({ port: 1, handler });
-    return (pipeline) => {
-      const requests = pipeline.split("; ").map((line) => encodeRequest(line.split(" ")));
-      stream.write(Buffer.concat(requests));
-      return new Promise((resolve) => pending.push({ count: requests.length, resolve }));
-    };
+    return connectTo(this.#net, 1);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     for (const { stream } of this.server.clients.values()) stream.destroy();
     await this.server.close();
   }
+}
+
+/** Connects a Redis client to a port of `net`. */
+export function connectTo(net: MemoryNet, port: number): Send {
+  const decoder = new ReplyDecoder("text");
+  const replies: string[] = [];
+  const pending: { readonly count: number; readonly resolve: (replies: string[]) => void }[] = [];
+  const received = (bytes: Buffer): boolean => {
+    decoder.push(Buffer.from(bytes));
+    for (let found = decoder.next(); found === REPLY || found === PUSH; found = decoder.next())
+      replies.push(decoder.value instanceof ReplyError ? `-${decoder.value.code}` : String(decoder.value));
+    while (pending[0] !== undefined && replies.length >= pending[0].count) {
+      const { count, resolve } = pending.shift()!;
+      resolve(replies.splice(0, count));
+    }
+    return true;
+  };
+  const handler = { connected() {}, drained() {}, ended() {}, closed() {}, received };
+  const stream = net.connect({ port, handler });
+  return (pipeline) => {
+    const requests = pipeline.split("; ").map((line) => encodeRequest(line.split(" ")));
+    stream.write(Buffer.concat(requests));
+    return new Promise((resolve) => pending.push({ count: requests.length, resolve }));
+  };
 }
 
 export function memoryReplica(clock: VirtualTime): MemoryReplica {
