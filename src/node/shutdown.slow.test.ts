@@ -24,7 +24,7 @@ class Cluster implements AsyncDisposable {
     await Promise.all([0, 1, 2].map((at) => cluster.startNode(at)));
     await until(async () => {
       const leader = cluster.nodes.find(({ replica }) => replica.leads);
-      await leader?.server.replica.administration!.transferLeadership("n1").catch(() => {});
+      await leader?.server.replica.administration?.transferLeadership("n1").catch(() => {});
       return cluster.leads;
     });
     await sleep(cluster.time, 3_000);
