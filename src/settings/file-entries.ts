@@ -15,6 +15,8 @@ export interface FileEntry {
 
 /** The parsed configuration file. */
 export interface FileReading {
+  /** The absolute path, if the text was read from a file. */
+  readonly path?: string;
   readonly entries: readonly FileEntry[];
   /** The lines of a redis.conf, or the keys of etcd's YAML. */
   readonly directives?: readonly Directive[];

@@ -1,3 +1,4 @@
+import { resolve } from "node:path";
 import { limits } from "../base/limits.ts";
 import { expandPath, systemFiles } from "../platform/disk/files.ts";
 import type { FileReading } from "./file-entries.ts";
@@ -10,8 +11,8 @@ import { isRedisConf, readRedisConf } from "./foreign/redis-conf.ts";
 export async function loadConfigFile(written: string): Promise<FileReading> {
   const path = expandPath(written);
   const text = systemFiles.readCommentedText(path, limits.configBytesMax);
-  if (isRedisConf(text)) return readRedisConf({ path, text });
+  if (isRedisConf(text)) return { ...readRedisConf({ path, text }), path: resolve(path) };
   // Imported only here, because loading the YAML parser adds a sixth to the startup time of a node.
   const { readConfigFile } = await import("./config-file.ts");
-  return readConfigFile({ path, text });
+  return { ...readConfigFile({ path, text }), path: resolve(path) };
 }

@@ -28,7 +28,11 @@ export interface ConfigInput {
 }
 
 /** The values of all settings, and the users of the ACL file or of the `user` lines if there are any. */
-export type StartupValues = SettingValues & { users?: readonly ConfiguredUser[]; hasConfigFile?: boolean };
+export type StartupValues = SettingValues & {
+  users?: readonly ConfiguredUser[];
+  hasConfigFile?: boolean;
+  configFile?: string | undefined;
+};
 
 export interface StartupSettings {
   readonly values: Readonly<StartupValues>;
@@ -64,7 +68,7 @@ export function readSettings(input: ConfigInput): StartupSettings {
   translateRedis(redis, given);
   implyEtcdDefaults(etcd, given);
   applyDefaultVariables(environment, given);
-  const values: StartupValues = { ...defaults, ...(file && { hasConfigFile: true }) };
+  const values: StartupValues = { ...defaults, ...(file && { hasConfigFile: true, configFile: file.path }) };
   for (const setting of allSettings) {
     const entry = given.get(setting.name);
     if (entry === undefined) continue;

@@ -34,6 +34,8 @@ export type ServerSettings = Partial<SettingValues> &
     /** Whether a `maxmemoryBytes` of 0 is the default, which a container's memory limit replaces. */
     readonly allowsDefaultMaxmemory?: boolean;
     readonly hasConfigFile?: boolean;
+    /** The absolute path of the configuration file, for INFO. */
+    readonly configFile?: string | undefined;
     /** The users of `aclfile` or of the `user` lines in a redis.conf. */
     readonly users?: readonly ConfiguredUser[];
   };

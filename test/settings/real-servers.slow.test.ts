@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { existsSync, mkdirSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, realpathSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { isEtcdOption } from "../../src/settings/foreign/etcd.ts";
@@ -134,6 +134,9 @@ test("a file may be the first argument, as for redis-server", async (t) => {
   for (const port of [7000, 7001]) {
     using client = await poll(() => RawClient.connect(port, host).catch(() => undefined));
     assert.deepEqual(await client.call("CONFIG", "GET", "timeout"), ["timeout", "77"]);
+    // INFO shows no paths until the users are loaded.
+    const shown = await poll(async () => /config_file:(.+)/.exec(String(await client.call("INFO")))?.[1]);
+    assert.equal(shown, join(realpathSync(folder.path), "redis.conf"));
   }
   assert.match((await runKvorum(["config", "check", "redis.conf"], options)).stdout, /is valid.*:6000/);
   const twice = await runKvorum(["start", "redis.conf", "--config", "other.conf"], options);

@@ -72,7 +72,7 @@ function serverFields(server: ServerContext): Field[] {
     ["configured_hz", 10],
     ["lru_clock", Math.floor(clock.wallMs() / 1000) % 2 ** 24],
     ["executable", pathOf(parts.process.executable)],
-    ["config_file", ""],
+    ["config_file", pathOf(server.settings.initial.configFile)],
     ["io_threads_active", 0],
   ];
 }
