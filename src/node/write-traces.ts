@@ -1,3 +1,4 @@
+import { finished } from "node:stream/promises";
 import { limits } from "../base/limits.ts";
 import { version } from "../base/version.ts";
 import type { Clock, Timer } from "../platform/clock.ts";
@@ -127,7 +128,8 @@ export class WriteTraces implements WriteTracer {
     const options = { method: "POST", headers, signal: this.#request.signal };
     try {
       for (let url = new URL(this.#url), redirects = 0; ; redirects++) {
-        const response = (await exchange(url, options, { pieces: () => [body] })).resume();
+        const response = await exchange(url, options, { pieces: () => [body] });
+        await finished(response.resume());
         const [status, { location }] = [response.statusCode!, response.headers];
         if (location === undefined || ![307, 308].includes(status) || redirects === redirectsMax)
           return status < 300 ? "" : `status ${status}`;

@@ -49,6 +49,10 @@ describe("commands that root runs in the data directory of another user", asRoot
   test("skip, recover and restore create files for that user", async () => {
     using folder = new TemporaryFolder();
     const { data, backup } = await stoppedMember(folder);
+    await succeed("restore", backup, "--data", join(folder.path, "other"));
+    chownSync(join(folder.path, "other/identity.json"), uid, gid);
+    await succeed("restore", backup, "--data", join(folder.path, "other/new"));
+    assert.deepEqual(ownersIn(join(folder.path, "other/new")), ["0:0"], "a parent's files select no owner");
     const empty = join(folder.path, "empty");
     mkdirSync(empty);
     chownSync(empty, uid, gid);

@@ -103,6 +103,10 @@ test("an upgraded Compose project serves clients on the host and in its network"
     assert.equal(await slotMapAt(address, 6379), inner.map((one) => `${one}:6379`).join());
   // Plain clients are not redirected.
   for (const [i, port] of ports.entries()) assert.equal(await call(host, port, "INCR", "count"), i + 1);
+  for (const port of ports) {
+    const info = String(await call(host, port, "INFO", "replication"));
+    assert.equal(/(?:master_host:|ip=)([\d.]+)/.exec(info)?.[1], host, info);
+  }
   const status = await runKvorum(["status", "--json", "-c", `${host}:6380`, "--password", password]);
   assert.equal(String([...new Set(status.stdout.match(/127[\d.]+:63\d\d\b/g))].sort()), published);
 

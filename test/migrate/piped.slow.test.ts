@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
 import { gzipSync } from "node:zlib";
-import { runKvorum, startKvorum } from "../support/command-line.ts";
+import { program, runKvorum, startKvorum } from "../support/command-line.ts";
 import { redis, redis8, startRedisFrom } from "../support/redis-server.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
@@ -72,6 +72,13 @@ test("a download from kvorum is imported from a file, gzip, a pipe and an AOF di
     assert.deepEqual([code, await ours.dbsize()], [1, 0]);
   }
   assert.deepEqual(readdirSync(temporary.path), []);
+
+  const environment = { TMPDIR: join(folder.path, "missing") };
+  const uncopied = await runKvorum(args("-"), { environment, input: rdb });
+  assert.match(uncopied.stderr, /^kvorum: standard input: cannot copy it to .*TMPDIR selects/);
+  const redirected = ["-c", '"$@" < a.rdb', "sh", process.execPath, program, ...args("/dev/stdin")];
+  await run("sh", redirected, { cwd: folder.path, env: { ...process.env, ...environment } });
+  assert.equal(await ours.get("greeting"), "hello", "a redirected file needs no copy");
 
   const waiting = startKvorum(args("-"), options);
   await until(() => readdirSync(temporary.path).length > 0);

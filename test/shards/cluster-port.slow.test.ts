@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
-import { createServer } from "node:net";
+import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
@@ -17,6 +17,7 @@ import type { ShardOperation } from "../../src/protocol/shard-operation.ts";
 import { runKvorum } from "../support/command-line.ts";
 import { requireProgram } from "../support/programs.ts";
 import { RawClient } from "../support/server/raw-client.ts";
+import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { callAt } from "../support/sharded-tools.ts";
 import { keysInSlots, ShardedCluster } from "../support/shards.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
@@ -99,6 +100,9 @@ test("plain and cluster clients are both right after a split", async (t) => {
       for (const line of lines.split(", ")) await client.call(...line.split(" "));
       assert.equal(await client.call("DBSIZE"), 2, lines);
     }
+    using client = await cluster.client("n1");
+    for (const words of [["INFO"], ["CLUSTER", "NODES"]]) await client.call(...words);
+    assert.deepEqual(await client.call("KEYS", "*"), [low, high]);
   });
 
   await t.test("each subscriber counts once", async () => {
@@ -292,4 +296,17 @@ test("an idle KvClient learns of the member that replaces its only seed", async 
   await until(async () => (await callAt(cluster, "n2", "KVORUM", "REMOVE", "n1")) === "OK", 50);
   await cluster.kill("n1");
   assert.equal(await client.get(low), "kept");
+});
+
+test("a node that needs no port for cluster clients starts although the announced one is in use", async (t) => {
+  const other = createServer().listen(0, "127.0.0.1");
+  t.after(() => other.close());
+  await once(other, "listening");
+  const address = `127.0.0.1:${(other.address() as AddressInfo).port}`;
+  const flags = ["--cluster-client-listen", address, "--cluster-client-announce", address];
+  for (const mode of ["--redirect=moved", "--redis-mode=standalone"]) {
+    await using node = await SpawnedNode.start(mode, ...flags);
+    await node.running.sees(/the port for cluster-client-announce is not open: .*in use/, "stderr");
+  }
+  await assert.rejects(SpawnedNode.start(...flags), /in use/);
 });

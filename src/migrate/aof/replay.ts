@@ -149,7 +149,6 @@ function nameOf([name]: readonly Buffer[]): string {
   return name!.toString("latin1", 0, 64).toUpperCase();
 }
 
-/** Whether a file begins in the RDB format: with "REDIS" or "VALKEY". */
 /** Whether a delimiter follows the RDB data, as in a base file that `redis-cli --rdb -` has written. */
 async function hasDelimiter(file: ReadableFile, position: number): Promise<boolean> {
   const bytes = Buffer.alloc(delimiterBytes);
@@ -157,6 +156,7 @@ async function hasDelimiter(file: ReadableFile, position: number): Promise<boole
   return isDelimiterPrefix(bytes, 0, delimiterBytes);
 }
 
+/** Whether a file begins in the RDB format: with "REDIS" or "VALKEY". */
 async function hasPreamble(file: ReadableFile): Promise<boolean> {
   const head = Buffer.alloc(6);
   await file.read(head, 0, head.length, 0);

@@ -23,9 +23,14 @@ export async function diskForOwnerOf(directory: string): Promise<Disk> {
 
 async function ownerOf(directory: string): Promise<Stats> {
   const own = await stat(directory).catch(() => undefined);
-  if (own === undefined) return ownerOf(dirname(directory));
+  if (own === undefined) return nearestExisting(dirname(directory));
   // A volume can belong to root, and admit the member through its group.
   return own.uid === 0 ? lstat(join(directory, "identity.json")).catch(() => own) : own;
+}
+
+/** A parent is no data directory, so an identity file in it says nothing: in /tmp, any user could have created it. */
+function nearestExisting(directory: string): Promise<Stats> {
+  return stat(directory).catch(() => nearestExisting(dirname(directory)));
 }
 
 /** Checks a path and everything below it. `visited` has the directories that were seen, because links can form a cycle. */

@@ -23,12 +23,19 @@ export interface PlainCopy {
  * offset. Resolves with undefined for any other path. Rejects with `KvorumError` if the copy fails.
  */
 export async function plainCopyOf(name: string, signal: AbortSignal): Promise<PlainCopy | undefined> {
-  const isStdin = name === "-" || name === "/dev/stdin";
+  const stats = await stat(name).catch(() => undefined);
+  const isStdin = name === "-" || (name === "/dev/stdin" && stats?.isFile() !== true);
   if (isStdin && process.stdin.isTTY)
     throw new UsageError("standard input is a terminal: pipe a file into the command, or name one");
-  const isConsumed = isStdin || (await stat(name).catch(() => undefined))?.isFIFO() === true;
+  const isConsumed = isStdin || stats?.isFIFO() === true;
   if (!isConsumed && !(await isGzipFile(name))) return undefined;
-  const directory = await mkdtemp(join(tmpdir(), "kvorum-"));
+  const fail = (error: NodeJS.ErrnoException): never => {
+    const problem = error.code?.startsWith("Z_")
+      ? `the gzip data is corrupt or truncated (${error.message})`
+      : `cannot copy it to ${tmpdir()} (${error.message}); TMPDIR selects another directory`;
+    throw new KvorumError("ERR", `${isStdin ? "standard input" : name}: ${problem}`, { cause: error });
+  };
+  const directory = await mkdtemp(join(tmpdir(), "kvorum-")).catch(fail);
   const remove = (): void => {
     process.off("exit", remove);
     rmSync(directory, { recursive: true, force: true });
@@ -40,11 +47,7 @@ export async function plainCopyOf(name: string, signal: AbortSignal): Promise<Pl
     return { path, isConsumed, remove };
   } catch (error) {
     remove();
-    const { code = "", message } = error as NodeJS.ErrnoException;
-    const problem = code.startsWith("Z_")
-      ? `the gzip data is corrupt or truncated (${message})`
-      : `cannot copy it to ${tmpdir()} (${message}); TMPDIR selects another directory`;
-    throw new KvorumError("ERR", `${isStdin ? "standard input" : name}: ${problem}`, { cause: error });
+    return fail(error as Error);
   }
 }
 

@@ -98,13 +98,17 @@ export class ClusterClients {
   async listen({ listen: { host, port }, announce }: ClusterClientPlan): Promise<void> {
     const { settings, clientPort, parts } = this.#server;
     const bind = settings.clusterClientListen === "" ? clientPort.binding.bind : host;
-    await this.#port.open(host, port, bind).catch(async (error: Error) => {
+    try {
+      await this.#port.open(host, port, bind);
+    } catch (error) {
+      const { message } = error as Error;
+      // Earlier releases ignore the settings of this port in these modes, so they must not prevent a start.
+      if (settings.redirect === "moved" || settings.redisMode === "standalone")
+        return parts.logger.error(`the port for cluster-client-announce is not open: ${message}`);
       if (settings.clusterClientListen !== "" || settings.clusterClientAnnounce !== "") throw error;
       await this.#port.open(host, 0, bind);
-      parts.logger.error(
-        `Redis Cluster clients are served on port ${this.#port.binding.port}: ${error.message}`,
-      );
-    });
+      parts.logger.error(`Redis Cluster clients are served on port ${this.#port.binding.port}: ${message}`);
+    }
     this.#announce = announce;
     this.address = { host, port: this.#port.binding.port, ...announce };
   }

@@ -123,8 +123,8 @@ export class ClientState {
   }
 
   /**
-   * Whether the client has sent only AUTH, INFO and CLUSTER NODES, as `redis-cli --cluster` does. That tool sends its
-   * next command to every master, and keeps the address that it was given instead of the one in the slot map.
+   * Whether the client has sent only AUTH, INFO and CLUSTER NODES, as `redis-cli --cluster` does. That tool then sends
+   * DBSIZE to every master, and keeps the address that it was given instead of the one in the slot map.
    */
   get isClusterTool(): boolean {
     return this.#beginsAsClusterTool && this.lastCommand === "cluster|nodes";

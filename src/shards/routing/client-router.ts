@@ -337,7 +337,7 @@ export class ClientRouter implements Routing {
     const { isClusterAware, hasSlotMap, isClusterTool } = this.#connection.state;
     if (!isClusterAware || !isSummedByClients(command)) return true;
     const { clusterClients } = this.#parts.server;
-    if (clusterClients.isLegacyMode || isClusterTool) return false;
+    if (clusterClients.isLegacyMode || (isClusterTool && command.name === "dbsize")) return false;
     // Only if cluster clients share the client port is a request for the slot map taken as a sign of one.
     return !hasSlotMap || (clusterClients.address !== undefined && clusterClients.arePortsAdvertised);
   }

@@ -1,5 +1,5 @@
 import type { Arguments } from "../../../protocol/arguments.ts";
-import type { ClientContext, LocalHandler, ServerContext } from "../../context.ts";
+import type { ClientContext, LocalHandler } from "../../context.ts";
 import { type Section, sections } from "./sections.ts";
 
 export const infoHandlers: Readonly<Record<string, LocalHandler>> = { info };
@@ -8,11 +8,11 @@ export const infoHandlers: Readonly<Record<string, LocalHandler>> = { info };
  * INFO [section …]: replies in Redis' format and section order, regardless of the argument order. "default"
  * selects the default sections, "all" and "everything" select all. Unknown sections are ignored.
  */
-function info({ out, server }: ClientContext, args: Arguments): void {
-  out.verbatim(
+function info(client: ClientContext, args: Arguments): void {
+  client.out.verbatim(
     "txt",
     chosen(args)
-      .map((section) => textOf(section, server))
+      .map((section) => textOf(section, client))
       .join("\r\n"),
   );
 }
@@ -31,9 +31,9 @@ function chosen(args: Arguments): readonly Section[] {
   return sections.filter((section) => found.has(section));
 }
 
-function textOf({ title, fields }: Section, server: ServerContext): string {
+function textOf({ title, fields }: Section, { server, state }: ClientContext): string {
   // Clients poll INFO to learn when loading ends, but may turn out to have no access to the data.
   const isHidden = title === "Keyspace" && server.access.early.lacksUsers;
-  const lines = (isHidden ? [] : fields(server)).map(([name, value]) => `${name}:${value}\r\n`);
+  const lines = (isHidden ? [] : fields(server, state.port)).map(([name, value]) => `${name}:${value}\r\n`);
   return `# ${title}\r\n${lines.join("")}`;
 }

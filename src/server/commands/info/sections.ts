@@ -3,6 +3,7 @@ import { redisVersionAt } from "../../../engine/version.ts";
 import { commands } from "../../../protocol/commands/table.ts";
 import { ownKeyspace } from "../../../replica/own-keys.ts";
 import { nodeName, redisTopologyOf } from "../../cluster/topology.ts";
+import type { PortRules } from "../../connection/client-state.ts";
 import type { ServerContext } from "../../context.ts";
 import { clientFields } from "./fields/clients.ts";
 import { type Field, safeName, safeValue } from "./fields/field.ts";
@@ -17,7 +18,7 @@ export interface Section {
   readonly title: string;
   /** Whether INFO without arguments includes this section. */
   readonly isDefault: boolean;
-  readonly fields: (server: ServerContext) => readonly Field[];
+  readonly fields: (server: ServerContext, port: PortRules) => readonly Field[];
 }
 
 /** All sections, in the order in which INFO shows them. */

@@ -1,12 +1,13 @@
 import type { TransferProgress } from "../../../../replica/stats.ts";
 import { isLedBySelf, redisTopologyOf, replicationId, type Topology } from "../../../cluster/topology.ts";
+import type { PortRules } from "../../../connection/client-state.ts";
 import type { ServerContext } from "../../../context.ts";
 import { followersOf } from "../../cluster/replication.ts";
 import { type Field, safeValue, wholeSeconds } from "./field.ts";
 
 /** Returns the Replication section. Offsets are log indexes, not byte offsets as in Redis. */
-export function replicationFields(server: ServerContext): Field[] {
-  const topology = redisTopologyOf(server);
+export function replicationFields(server: ServerContext, port: PortRules): Field[] {
+  const topology = redisTopologyOf(server, port);
   const { status, persistence } = server.replica;
   // The backlog is the log, from which followers resume.
   const hasBacklog = topology !== undefined && topology.members.length > 1 && status !== undefined;
