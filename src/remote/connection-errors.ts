@@ -44,5 +44,6 @@ function adviceFor(reasons: string): string {
   if (isUntrustedCertificate(reasons)) return "specify the CA certificate with --tls-ca FILE";
   if (reasons.includes("certificate has expired"))
     return "replace the expired certificate file, which needs no restart";
+  if (/host name|DNS/.test(reasons)) return "specify another address with --connect HOST:PORT";
   return "if the node has stopped, start it again with the same data directory and settings; if it is elsewhere, specify its address with --connect HOST:PORT";
 }

@@ -53,6 +53,24 @@ test("a write sent to a follower before the leader is known follows the redirect
   assert.equal(await client.get("early"), "1");
 });
 
+test("a member among the given addresses that never responds delays no operation", async () => {
+  await using silent = await BadServer.start(() => new Promise<never>(() => {}));
+  await using given: BadServer = await BadServer.start(([name, second]) => {
+    if (name === "HELLO") return undefined;
+    if (name === "KVORUM") return status("n1", 1, "n1", { n1: given.address, n2: silent.address });
+    return name === "SESSION" && second === "OPEN" ? 7 : "+OK";
+  });
+  const both = [given.address, silent.address];
+  for (const addresses of [both, both.toReversed()])
+    for (const isConnected of [false, true]) {
+      // Waiting for the silent address would exceed the operation's timeout.
+      await using client = new KvClient({ addresses, connectTimeout: 600_000, timeout: 30_000 });
+      if (isConnected) await client.connect();
+      for (let i = 0; i < 10; i++)
+        assert.deepEqual([await client.get("k"), await client.set("k", i)], ["OK", true]);
+    }
+});
+
 test("servers behind NAT are reached at the configured address, without waiting for the advertised one", async () => {
   const inside = (words: readonly string[]): Promise<never> | undefined => {
     // Simulates an address that never responds.

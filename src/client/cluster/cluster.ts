@@ -128,8 +128,8 @@ export class ClientCluster {
   }
 
   /**
-   * The nodes that can receive operations. A seed address is assumed to be reachable. An address reported by
-   * a server is included only once it has responded, because it may be unreachable behind NAT.
+   * The nodes that can receive operations. An address reported by a server is included only once it has responded,
+   * because it may be unreachable behind NAT. A seed is assumed to be reachable if it leads, or until another node responds.
    */
   get healthy(): readonly ClientNode[] {
     this.#healthy ??= this.nodes.filter((node) => node.breaker.isClosed && this.#isReached(node));
@@ -461,6 +461,8 @@ export class ClientCluster {
   #tick(): void {
     for (const node of this.#all()) {
       if (!node.breaker.isClosed && !node.isBackingOff) void this.#probe(node);
+      // Operations that began before any node had responded may wait for a seed that is down.
+      if (this.#topology.seeds.has(node.name) && !this.#isReached(node)) node.releaseWaiting();
     }
     if (this.#environment.clock.monotonicMs() >= this.#nextRefreshMs && this.#refreshedMs >= 0)
       void this.refresh();
@@ -471,7 +473,9 @@ export class ClientCluster {
   }
 
   #isReached(node: ClientNode): boolean {
-    return node.hasAnswered || this.#topology.seeds.has(node.name);
+    if (node.hasAnswered) return true;
+    if (!this.#topology.seeds.has(node.name)) return false;
+    return node === this.leader || !this.nodes.some((other) => other.hasAnswered && other.breaker.isClosed);
   }
 
   /** Tries to connect to a node whose backoff has elapsed, or that has never been connected. */

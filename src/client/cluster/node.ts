@@ -116,6 +116,12 @@ export class ClientNode {
     }
   }
 
+  /** Fails the operations that wait for a connection, so that they are retried at another node. */
+  releaseWaiting(): void {
+    for (const lane of this.#lanes.values())
+      lane.failWaiting(new ConnectionError("TIMEOUT", `${this.name} has not answered yet`));
+  }
+
   /** Adds a round-trip time to the moving average `latencyMs`. */
   answeredIn(ms: number): void {
     this.latencyMs = this.latencyMs === 0 ? ms : this.latencyMs * 0.8 + ms * 0.2;

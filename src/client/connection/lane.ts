@@ -67,7 +67,7 @@ export class Lane {
 
   destroy(error: ConnectionError): void {
     this.#isClosed = true;
-    this.#failWaiting(error);
+    this.failWaiting(error);
     this.#connection?.destroy(error);
   }
 
@@ -81,7 +81,7 @@ export class Lane {
       this.#opened(connection);
       return undefined;
     } catch (error) {
-      this.#failWaiting(error as ConnectionError);
+      this.failWaiting(error as ConnectionError);
       return error as ConnectionError;
     }
   }
@@ -93,7 +93,8 @@ export class Lane {
     for (const waiter of waiting) if (!waiter.isOver) this.send(waiter);
   }
 
-  #failWaiting(error: ConnectionError): void {
+  /** Fails the requests that wait for the connection. None of them has been sent. */
+  failWaiting(error: ConnectionError): void {
     const waiting = this.#waiting;
     this.#waiting = [];
     for (const waiter of waiting) waiter.failed(error);
