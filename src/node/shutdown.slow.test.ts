@@ -116,18 +116,26 @@ test("a stopping member is alive but not ready, and the others report it until i
   assert.ok(!cluster.alarms.includes("shutting down"));
 });
 
-test("the other members know of a shutdown before the client port closes", async () => {
-  await using cluster = await Cluster.start(5_000);
-  const { clientPort } = cluster.nodes[2]!.server;
-  const close = clientPort.close.bind(clientPort);
-  let alarms: string[] = [];
-  clientPort.close = () => {
-    alarms = cluster.alarms;
-    return close();
-  };
-  await cluster.nodes[2]!.stop();
-  assert.deepEqual(alarms, ["shutting down", "shutting down"]);
-});
+for (const [ending, title, expected] of [
+  [
+    "stop",
+    "the other members know of a shutdown before the client port closes",
+    ["shutting down", "shutting down"],
+  ],
+  ["abort", "a member that is aborted tells the others nothing", []],
+] as const)
+  test(title, async () => {
+    await using cluster = await Cluster.start(5_000);
+    const { clientPort } = cluster.nodes[2]!.server;
+    const close = clientPort.close.bind(clientPort);
+    let alarms: string[] = [];
+    clientPort.close = () => {
+      alarms = cluster.alarms;
+      return close();
+    };
+    await cluster.nodes[2]![ending]();
+    assert.deepEqual(alarms, expected);
+  });
 
 const writes: Readonly<Record<string, (cluster: Cluster) => Promise<boolean>>> = {
   Redis: async ({ net }) => (await connectTo(net, clientPort)("INCR k"))[0] === "1",

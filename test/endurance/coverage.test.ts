@@ -39,6 +39,7 @@ const unfillable: Readonly<Record<string, string>> = {
   "Used by an operator's backup, migration, split or merge, and not by the traffic of applications": `
     archiveRequestsMax rdbExportsMax migrateIdleConnectionsMax backupsMax shardsMax splitsMax mergeChangedBytesMax
     mergeDeferredKeysMax splitAttemptsMax`,
+  "The share of one connection in subscriptionsMax, which has a case": "unauthenticatedSubscriptionBytesMax",
   "Applies only until a starting member has loaded its data": "etcdEarlyBytesMax",
   "Applies in KvClient or a command-line tool": `
     replyLineBytesMax replyBytesMax replyBulkBytesMax clientCacheBytesMax callsWaitingMax callBytesUnsentMax

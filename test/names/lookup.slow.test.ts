@@ -70,7 +70,7 @@ isolatedTest(file, "silent names delay no other name, and can be canceled", asyn
   for (const result of await Promise.all(results)) assert.match(result, /EAI_CANCELED/);
 });
 
-isolatedTest(file, "a slow answer is used, and a silent server is skipped", async ({ names, configure }) => {
+isolatedTest(file, "a slow answer is used, and a slower server is skipped", async ({ names, configure }) => {
   names.answers.set("db", ["127.0.0.2"]);
   names.delayMs = 1_500;
   assert.equal(await resolve("db."), "127.0.0.2");
@@ -78,12 +78,12 @@ isolatedTest(file, "a slow answer is used, and a silent server is skipped", asyn
 
   using second = await NameServer.start("127.0.0.53");
   second.answers.set("db", ["127.0.0.3"]);
-  names.answers.set("db", "silence");
-  configure("resolv.conf", "nameserver 127.0.0.1\nnameserver 127.0.0.53\noptions timeout:30\n");
-  const lookup = new HostLookup();
-  setTimeout(() => lookup.cancel(), 25_000).unref();
-  assert.equal(await resolve("db.", lookup), "127.0.0.3");
+  // The first server would answer before its timeout.
+  names.delayMs = 4_500;
+  configure("resolv.conf", "nameserver 127.0.0.1\nnameserver 127.0.0.53\n");
+  assert.equal(await resolve("db."), "127.0.0.3");
 
+  names.answers.set("db", "silence");
   configure("resolv.conf", "nameserver 127.0.0.1\noptions timeout:1 attempts:1\n");
   assert.equal(await resolve("db."), "getaddrinfo EAI_AGAIN db.");
 });
@@ -102,6 +102,9 @@ isolatedTest(file, "one address family suffices, and a usable one comes first", 
   assert.deepEqual(await resolveAll(), ["127.0.0.4", "::1", "127.0.0.1 ::1"]);
   addAddress("fe80::1/64");
   assert.equal(await resolve("both"), "127.0.0.1 ::1");
+  dns.setDefaultResultOrder("ipv6first");
+  assert.equal(await resolve("both"), "::1 127.0.0.1");
+  dns.setDefaultResultOrder("verbatim");
   addAddress("2001:db8::1/128");
   assert.deepEqual(await resolveAll(), ["127.0.0.4", "::1", "::1 127.0.0.1"]);
   assert.equal(await resolve("dual"), "2001:db8::5 127.0.0.5");

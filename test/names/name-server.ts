@@ -14,9 +14,11 @@ export class NameServer implements Disposable {
   /** The names of the queries so far. */
   readonly asked: string[] = [];
   delayMs = 0;
+  readonly #timers: NodeJS.Timeout[] = [];
   readonly #socket: Socket = createSocket("udp4").on("message", (query, { port, address }) => {
     const response = this.#respond(query);
-    if (response) setTimeout(() => this.#socket.send(response, port, address), this.delayMs).unref();
+    if (response)
+      this.#timers.push(setTimeout(() => this.#socket.send(response, port, address), this.delayMs));
   });
 
   static async start(address = "127.0.0.1"): Promise<NameServer> {
@@ -60,6 +62,7 @@ export class NameServer implements Disposable {
   }
 
   [Symbol.dispose](): void {
+    for (const timer of this.#timers) clearTimeout(timer);
     this.#socket.close();
   }
 }

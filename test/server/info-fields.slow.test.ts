@@ -130,6 +130,8 @@ async function infosOfKvorum(): Promise<Record<State, string>> {
   const noLeader = await infoAt(replica, "master_link_status:down");
   member.install();
   const loading = await infoAt(replica, "\nloading:1");
+  assert.match(loading, /master_link_status:down\r.*master_sync_in_progress:1\r/s);
+  assert.match(follower, /slave_read_only:0\r/);
   for (const node of nodes) await node[Symbol.asyncDispose]();
   return { memory, full, leader, follower, "no leader": noLeader, syncing, loading };
 }
@@ -202,6 +204,16 @@ test("INFO follows a snapshot transfer and the loss of the leader", async () => 
   await until(async () => (await infoNumbers(send, ...link))[0] === -1);
   await sleep(cluster.time, 1000);
   assert.deepEqual(await infoNumbers(send, ...link), [-1, 1]);
+});
+
+test("a member without followers reports no replication backlog", async () => {
+  await using cluster = new ClusterRun(["n1"]);
+  const { replica } = (await cluster.startNode("n1", { members: [voter("n1")] })).durable;
+  await using node = await VirtualNode.start(cluster.time, {}, replica);
+  const send = node.connect();
+  await until(() => replica.leads);
+  assert.deepEqual(await infoNumbers(send, "repl_backlog_active", "repl_backlog_size"), [0, 0]);
+  await assertPositive(send, "master_repl_offset");
 });
 
 test("INFO reports fragmentation, and the records that defragmentation moves", async () => {

@@ -36,8 +36,8 @@ export interface CommandLogEntry {
 
 /** The latest commands whose duration, request size or reply size reached a threshold. */
 export class CommandLog {
-  /** The number, sum and maximum of the values that were logged since CONFIG RESETSTAT, by command ID. */
-  readonly totals: Map<number, LoggedTotals> = new Map();
+  /** The number, sum and maximum of the values that were logged since CONFIG RESETSTAT. */
+  totals: LoggedTotals = noTotals;
   readonly #clock: Clock;
   readonly #entriesMax: () => number;
   /** Entries by id. Ids only grow, so the oldest entry is the first. */
@@ -53,10 +53,10 @@ export class CommandLog {
     return this.#entries.size;
   }
 
-  add(value: number, { flags, id: commandId }: Command, args: Arguments, client: ClientState): void {
+  add(value: number, { flags }: Command, args: Arguments, client: ClientState): void {
     if (flags.includes("skip_slowlog")) return;
-    const { count = 0, sum = 0, max = 0 } = this.totals.get(commandId) ?? {};
-    this.totals.set(commandId, { count: count + 1, sum: sum + value, max: Math.max(max, value) });
+    const { count, sum, max } = this.totals;
+    this.totals = { count: count + 1, sum: sum + value, max: Math.max(max, value) };
     const { remoteAddress, name: clientName } = client;
     const id = this.#nextId++;
     const words = shownArguments(args);
@@ -98,3 +98,5 @@ function shownArgument(args: Arguments, index: number): string {
 }
 
 type LoggedTotals = Readonly<Record<"count" | "sum" | "max", number>>;
+
+export const noTotals: LoggedTotals = { count: 0, sum: 0, max: 0 };

@@ -1,4 +1,5 @@
 import type { ServerContext } from "../context.ts";
+import { noTotals } from "./command-log.ts";
 
 /** Returns the number of key lookups by clients that found a key (hits) and that did not (misses). */
 export function keyReads({ stats, clients }: ServerContext): {
@@ -17,7 +18,7 @@ export function keyReads({ stats, clients }: ServerContext): {
 export function resetCounters(server: ServerContext): void {
   const { stats, clients, replica, commandLogs } = server;
   stats.totalsBefore = runningTotals(server);
-  commandLogs.slow.totals.clear();
+  commandLogs.slow.totals = noTotals;
   stats.reset(replica.store);
   replica.readLease?.resetCounters();
   for (const { out } of clients.values()) {

@@ -106,21 +106,16 @@ function moduleFields({ replica }: ServerContext): Field[] {
 }
 
 /** Returns the Commandstats section. For small, fast commands, `usec` is estimated by sampling. */
-function commandFields({ stats, commandLogs }: ServerContext): Field[] {
+function commandFields({ stats }: ServerContext): Field[] {
   const { calls, rejected, failed } = stats;
   return commands
     .filter(({ id }) => calls[id]! > 0 || rejected[id]! > 0)
     .map(({ id, fullName }) => {
       const micros = stats.spentMs[id]! * 1000;
-      const slow = commandLogs.slow.totals.get(id);
-      const slowText =
-        slow === undefined
-          ? ""
-          : `,slowlog_count=${slow.count},slowlog_time_ms_sum=${(slow.sum / 1000).toFixed(2)},slowlog_time_ms_max=${(slow.max / 1000).toFixed(2)}`;
       return [
         `cmdstat_${fullName}`,
         `calls=${calls[id]},usec=${Math.round(micros)},usec_per_call=${(micros / Math.max(1, stats.timedCalls[id]!)).toFixed(2)}` +
-          `,rejected_calls=${rejected[id]},failed_calls=${failed[id]}${slowText}`,
+          `,rejected_calls=${rejected[id]},failed_calls=${failed[id]}`,
       ];
     });
 }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { assertPositive, infoNumbers } from "../../../../../test/support/server/info-numbers.ts";
-import { VirtualNode } from "../../../../../test/support/server/virtual-node.ts";
+import { memoryReplica, VirtualNode } from "../../../../../test/support/server/virtual-node.ts";
 import { until } from "../../../../../test/support/until.ts";
 import { VirtualTime } from "../../../../../test/support/virtual-time.ts";
 import { lowerLimits } from "../../../../../test/support/with-limits.ts";
@@ -48,6 +48,11 @@ test("INFO reports the mean TTL, and the backlog of a mass expiry", async () => 
   await until(async () => (await infoNumbers(send, "expired_keys"))[0]! > 0);
   await assertPositive(send, "expired_stale_perc", "expired_time_cap_reached_count");
   await until(async () => (await infoNumbers(send, "expired_keys"))[0] === 100);
+  assert.deepEqual(
+    await infoNumbers(send, "expire_cycle_cpu_milliseconds"),
+    [0],
+    "no virtual time passes in a batch",
+  );
   await send("CONFIG RESETSTAT");
   assert.deepEqual(await infoNumbers(send, "expired_stale_perc", "expired_time_cap_reached_count"), [0, 0]);
 });
@@ -66,6 +71,27 @@ test("INFO reports for how long memory has been full", async () => {
   await send("CONFIG SET maxmemory 0");
   await sleep(time, 1000);
   assert.deepEqual(await seconds(), [0, 2]);
+  await send("CONFIG RESETSTAT");
+  assert.deepEqual(await infoNumbers(send, "total_eviction_exceeded_time"), [0]);
+});
+
+test("the mean TTL leaves out keys that are due", async (t) => {
+  using time = new VirtualTime();
+  const replica = memoryReplica(time);
+  await using node = await VirtualNode.start(time, {}, replica);
+  const send = node.connect();
+  await send("SET k v");
+  t.mock.method(replica.store, "sampleTtls", () => [-5, 0, 1, 3]);
+  assert.deepEqual(await infoNumbers(send, "avg_ttl"), [2]);
+});
+
+test("INFO directly after a deletion no longer counts the deleted collection", async () => {
+  using time = new VirtualTime();
+  await using node = await VirtualNode.start(time);
+  const send = node.connect();
+  await send(`RPUSH l ${`${"x".repeat(200)} `.repeat(200)}x`);
+  const [, info] = await send("DEL l; INFO memory");
+  assert.match(info!, /lazyfree_pending_objects:0\r/);
 });
 
 test("INFO counts slow commands, evicted scripts, freed collections and socket operations", async () => {
@@ -73,18 +99,18 @@ test("INFO counts slow commands, evicted scripts, freed collections and socket o
   using _ = lowerLimits({ scriptsEvaluatedMax: 1 });
   await using node = await VirtualNode.start(time, { slowlogMicros: 0 });
   const send = node.connect();
+  assert.deepEqual(await infoNumbers(send, "reply_buffer_expands", "reply_buffer_shrinks"), [0, 0]);
   await send("EVAL return(1) 0; EVAL return(2) 0");
   await send(`RPUSH l ${`${"x".repeat(200)} `.repeat(200)}x; LRANGE l 0 -1; DEL l`);
-  const names = ["evicted_scripts", "lazyfreed_objects", "slowlog_commands_count", "slowlog_count"];
-  assert.deepEqual((await infoNumbers(send, ...names)).slice(0, 3), [1, 1, 5]);
+  const names = ["evicted_scripts", "lazyfreed_objects", "slowlog_commands_count"];
+  assert.deepEqual(await infoNumbers(send, ...names), [1, 1, 5]);
   await assertPositive(
     send,
-    "slowlog_count",
     "total_reads_processed",
     "total_writes_processed",
     "reply_buffer_expands",
     "reply_buffer_shrinks",
   );
   await send("CONFIG SET slowlog-log-slower-than -1; CONFIG RESETSTAT");
-  assert.deepEqual(await infoNumbers(send, ...names), [0, 0, 0, Number.NaN]);
+  assert.deepEqual(await infoNumbers(send, ...names), [0, 0, 0]);
 });

@@ -12,7 +12,7 @@ export function statsFields(server: ServerContext): Field[] {
   stats.sampleFullness(nowMs, isMemoryFull(server));
   const fullMs = nowMs - (stats.fullSinceMs ?? nowMs);
   const iterationsPerSecond = stats.iterationRate.perSecond;
-  const slow = [...server.commandLogs.slow.totals.values()];
+  const slow = server.commandLogs.slow.totals;
   return [
     ["total_connections_received", stats.acceptedClients],
     ["total_commands_processed", stats.commandsProcessed],
@@ -84,9 +84,9 @@ export function statsFields(server: ServerContext): Field[] {
       "instantaneous_eventloop_duration_usec",
       Math.round((stats.busyRate.perSecond * 1000) / Math.max(1, iterationsPerSecond)),
     ],
-    ["slowlog_commands_count", slow.reduce((all, { count }) => all + count, 0)],
-    ["slowlog_commands_time_ms_max", (Math.max(0, ...slow.map(({ max }) => max)) / 1000).toFixed(2)],
-    ["slowlog_commands_time_ms_sum", (slow.reduce((all, { sum }) => all + sum, 0) / 1000).toFixed(2)],
+    ["slowlog_commands_count", slow.count],
+    ["slowlog_commands_time_ms_max", (slow.max / 1000).toFixed(2)],
+    ["slowlog_commands_time_ms_sum", (slow.sum / 1000).toFixed(2)],
     ["acl_access_denied_auth", stats.denials.auth],
     ["acl_access_denied_cmd", stats.denials.command],
     ["acl_access_denied_key", stats.denials.key],
