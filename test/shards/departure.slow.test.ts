@@ -21,7 +21,8 @@ test("a departing member returns blocked commands, and exits after its removal a
   const hasBlocked = async (count: number): Promise<boolean> =>
     String(await admin.call("INFO", "clients")).includes(`blocked_clients:${count}`);
   await until(() => node.shards!.isCurrent && node.replica.status?.leaderId === leader);
-  await node.shards!.ask(1, "depart");
+  assert.equal(await worker.call("LLEN", queue), 0);
+  assert.equal((await node.shards!.ask(1, "depart")).isDrained, true, "an idle link is not waited for");
   await node.shards!.ask(1, "depart", { undo: true });
   const popped = worker.call("BLPOP", queue, 0);
   const read = reader.call("XREAD", "BLOCK", 0, "STREAMS", stream, "$");

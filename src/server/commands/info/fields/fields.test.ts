@@ -103,7 +103,7 @@ test("INFO counts slow commands, evicted scripts, freed collections and socket o
   await send("EVAL return(1) 0; EVAL return(2) 0");
   await send(`RPUSH l ${`${"x".repeat(200)} `.repeat(200)}x; LRANGE l 0 -1; DEL l`);
   const names = ["evicted_scripts", "lazyfreed_objects", "slowlog_commands_count"];
-  assert.deepEqual(await infoNumbers(send, ...names), [1, 1, 5]);
+  assert.deepEqual(await infoNumbers(send, ...names), [1, 1, 6]);
   await assertPositive(
     send,
     "total_reads_processed",
