@@ -97,7 +97,7 @@ export function boundsAtRest(nodes: number): Bounds {
     "EntryCache.bytes": limits.logCacheBytesMax,
     ...each("EntryCache.entries Runs Segment SegmentChain.segments Retention SnapshotStore.kept", any),
     ...each("Wal.configurations StoredLog.snapshot RecordGroup.bytes RecordGroup.parts", any),
-    ...each("Spare.fileBytes Wal.options DataDirectory.parts Consensus.parts", any),
+    ...each("Spare.fileBytes SnapshotStore.newestBytes Wal.options DataDirectory.parts Consensus.parts", any),
 
     // The simulator's observers.
     "Changes.listeners": 2,
@@ -151,7 +151,7 @@ export function boundsWithShards(nodes: number, shards: number): Bounds {
     "NameMap.values": 1,
 
     "SummedLogger.kinds": limits.logKindsMax + 1,
-    PeerTraffic: any,
+    ...each("PeerTraffic PeerStats", any),
   };
 }
 
