@@ -91,6 +91,8 @@ export function boundsAtRest(nodes: number): Bounds {
     // Each member has a session for its writes, and a view of the subscriber counts, which is numbered with one byte.
     ...each("Sessions.byId SessionQueue.heap", nodes),
     "ReplicatedCounts.views": 256,
+    // The last batch of each member that has written in this term.
+    "MembershipChanges.lastForwarded": nodes,
     ...each("Inflights.indexes Inflights.sizes", 2 * limits.inflightMessagesMax),
 
     // Deleting keys removes neither log entries nor snapshots. These describe the files, which retention limits.
