@@ -76,9 +76,16 @@ test("a download from kvorum is imported from a file, gzip, a pipe and an AOF di
   const environment = { TMPDIR: join(folder.path, "missing") };
   const uncopied = await runKvorum(args("-"), { environment, input: rdb });
   assert.match(uncopied.stderr, /^kvorum: standard input: cannot copy it to .*TMPDIR selects/);
-  const redirected = ["-c", '"$@" < a.rdb', "sh", process.execPath, program, ...args("/dev/stdin")];
-  await run("sh", redirected, { cwd: folder.path, env: { ...process.env, ...environment } });
-  assert.equal(await ours.get("greeting"), "hello", "a redirected file needs no copy");
+  // A redirected file needs a temporary copy only if it is compressed.
+  for (const [name, variables] of [
+    ["a.rdb", environment],
+    ["a.rdb.gz", options.environment],
+  ] as const) {
+    await ours.flushall();
+    const redirected = ["-c", `"$@" < ${name}`, "sh", process.execPath, program, ...args("/dev/stdin")];
+    await run("sh", redirected, { cwd: folder.path, env: { ...process.env, ...variables } });
+    assert.equal(await ours.get("greeting"), "hello", name);
+  }
 
   const waiting = startKvorum(args("-"), options);
   await until(() => readdirSync(temporary.path).length > 0);
