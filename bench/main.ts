@@ -88,9 +88,9 @@ function wantedRows(options: Options): Row[] {
   );
 }
 
-/** Returns the metrics of a row that the selected tables show, or undefined if all are wanted. */
-function metricsOf(name: string, { tablesOf }: Options): string[] | undefined {
-  if (tablesOf === undefined) return undefined;
+/** Returns the metrics of a row that the options select, or undefined if all are wanted. */
+function metricsOf(name: string, { tablesOf, workloads }: Options): readonly string[] | undefined {
+  if (workloads !== undefined || tablesOf === undefined) return workloads;
   const lines = Object.values(tablesOf === "README" ? headline : selections).flat();
   return lines.filter(([row]) => row === name).map(([, metric]) => metric);
 }

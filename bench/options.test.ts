@@ -41,6 +41,7 @@ test("a mistake is told in one sentence", () => {
   refuses(["--baseline", import.meta.dirname], /is not a built checkout/);
   refuses(["--baseline", ".", "--against", "other PORT"], /use only one/);
   refuses(["--headline", "--manual"], /use only one/);
+  refuses(["--workloads", "PING"], /name their row with --only/);
   refuses(["--publish"], /with --from FILE/);
   refuses(["--fast"], /--fast/);
 });

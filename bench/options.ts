@@ -6,6 +6,8 @@ import { type StoreName, stores } from "./peers/bare/store.ts";
 export interface Options {
   /** Names of the rows to run. Empty means all. */
   readonly only: readonly string[];
+  /** The workloads to run in those rows, by the names in their reports. Undefined means all. */
+  readonly workloads: readonly string[] | undefined;
   /** The document whose tables select the workloads. Undefined means all workloads. */
   readonly tablesOf: "README" | "manual" | undefined;
   readonly isQuick: boolean;
@@ -36,6 +38,7 @@ export class UsageError extends Error {}
 export const usage = `npm run bench -- [options]
 
   --only NAME[,NAME]   run only these rows
+  --workloads A[,B]    with --only: run only these workloads, as in "GET 1 KB,PING"
   --headline           run only the workloads of the README's table, and print it
   --manual             run only the workloads of the manual's tables
   --quick              smoke test with two pairs and small sizes
@@ -59,6 +62,8 @@ export function readOptions(args: readonly string[], rowNames: readonly string[]
   if (unknown.length > 0) {
     throw new UsageError(`no row is called ${unknown.join(" or ")}: there are ${rowNames.join(", ")}`);
   }
+  if (values.workloads !== undefined && only.length === 0)
+    throw new UsageError("--workloads: name their row with --only");
   if (values.publish && values.from === undefined)
     throw new UsageError("--publish: name the results with --from FILE");
   if (values.baseline !== undefined && values.against !== undefined)
@@ -67,6 +72,7 @@ export function readOptions(args: readonly string[], rowNames: readonly string[]
     throw new UsageError("--manual includes the workloads of --headline: use only one");
   return {
     only,
+    workloads: values.workloads?.split(","),
     tablesOf: values.headline ? "README" : values.manual ? "manual" : undefined,
     isQuick: values.quick ?? false,
     pairs: pairsOf(values.pairs),
@@ -109,6 +115,7 @@ function commandOf(option: string, text: string | undefined): string[] | undefin
 
 interface Values {
   readonly only?: string;
+  readonly workloads?: string;
   readonly headline?: boolean;
   readonly manual?: boolean;
   readonly quick?: boolean;
@@ -129,6 +136,7 @@ function parse(args: readonly string[]): Values {
       args: [...args],
       options: {
         only: { type: "string" },
+        workloads: { type: "string" },
         headline: { type: "boolean" },
         manual: { type: "boolean" },
         quick: { type: "boolean" },

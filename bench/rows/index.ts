@@ -5,6 +5,7 @@ import { cache } from "./cache.ts";
 import { client } from "./client.ts";
 import { collectionsP1, collectionsP16 } from "./collections.ts";
 import { commandCost } from "./command-cost.ts";
+import { commands } from "./commands.ts";
 import { costCurve } from "./cost-curve.ts";
 import { durable } from "./durable.ts";
 import { durableMixRows } from "./durable-mix.ts";
@@ -29,7 +30,7 @@ import { pauseCollections } from "./pause-collections.ts";
 import { publish } from "./publish.ts";
 import { queues } from "./queues.ts";
 import { quorum } from "./quorum.ts";
-import { quorumP16 } from "./quorum-p16.ts";
+import { quorum100kb, quorumP16 } from "./quorum-redis.ts";
 import { rateLimiter } from "./rate-limiter.ts";
 import { readRows } from "./reads.ts";
 import { readLinearizable, readStale } from "./reads-vs-etcd.ts";
@@ -50,6 +51,7 @@ export const rows: readonly Row[] = [
   history,
   collectionsP1,
   collectionsP16,
+  commands,
   publish,
   queues,
   rateLimiter,
@@ -71,6 +73,7 @@ export const rows: readonly Row[] = [
   sameGuarantee,
   quorum,
   quorumP16,
+  quorum100kb,
   jobs,
   bulkQuorum,
   asynchronous,

@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { rateLimiterScript, shaOf } from "../load/everyday/server.ts";
 import { type Load, redisBenchmark, redisBenchmarkCommand } from "../load/redis-benchmark.ts";
 import { ask } from "../peers/ask.ts";
 import { loadCore, pinned, shown } from "../programs.ts";
@@ -6,15 +6,8 @@ import type { Findings } from "../results.ts";
 import type { Bench, Row } from "../row.ts";
 import { busyRemark, type Case, findingsOf } from "./measured.ts";
 
-/** Counts a caller's requests per minute, like the rate-limiter-flexible package. */
-const script = `redis.call('set', KEYS[1], 0, 'EX', ARGV[2], 'NX')
-local consumed = redis.call('incrby', KEYS[1], ARGV[1])
-local ttl = redis.call('pttl', KEYS[1])
-return {consumed, ttl}`;
-const sha = createHash("sha1").update(script).digest("hex");
-
 const loads: readonly Load[] = [1, 16].map((pipeline) => ({
-  command: ["EVALSHA", sha, "1", "caller:__rand_int__", "1", "60"],
+  command: ["EVALSHA", shaOf(rateLimiterScript), "1", "caller:__rand_int__", "1", "60"],
   connections: 50,
   pipeline,
   keys: 10_000,
@@ -33,7 +26,7 @@ export const rateLimiter: Row = {
 async function measure(bench: Bench): Promise<Findings> {
   await using ours = await bench.startKvorum();
   await using peer = await bench.startPeer();
-  for (const { port } of [ours, peer]) await ask(port, "SCRIPT", "LOAD", script);
+  for (const { port } of [ours, peer]) await ask(port, "SCRIPT", "LOAD", rateLimiterScript);
   const cases: Case[] = [];
   for (const full of loads) {
     const load = bench.isQuick ? { ...full, requests: full.requests / quickDivisor } : full;
