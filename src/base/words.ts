@@ -84,6 +84,9 @@ export function copyBytes(from: Uint8Array, start: number, end: number, to: Uint
 
 const byteCopyBytesMax = 80;
 
+/** Up to this length, `compareRanges` is faster than a native comparison. */
+export const comparedBytesMax = 128;
+
 /**
  * Compares two short byte ranges lexicographically. Returns a negative number if the first sorts before the
  * second.

@@ -1,5 +1,5 @@
 import { allocateBuffer, noteAllocation, releasableBytesMin } from "../../../base/memory/allocations.ts";
-import { copyRange, viewOf } from "../../../base/words.ts";
+import { comparedBytesMax, compareRanges, copyRange, viewOf } from "../../../base/words.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import { stepsPerElement, stepsPerHashedByte } from "../../costs.ts";
 import type { Budget, Steps } from "../../executor/long/budget.ts";
@@ -125,13 +125,14 @@ export class GatheredMembers {
   }
 
   /** Whether the member at `index` equals the given bytes. */
-  is(index: number, { bytes, from, to }: Span): boolean {
+  is(index: number, { bytes, view, from, to }: Span): boolean {
+    const chunk = this.#chunkOf[index]!;
     const start = this.#starts[index]!;
     const end = this.#ends[index]!;
-    return (
-      end - start === to - from &&
-      this.#chunks[this.#chunkOf[index]!]!.compare(bytes, from, to, start, end) === 0
-    );
+    if (end - start !== to - from) return false;
+    if (to - from <= comparedBytesMax)
+      return compareRanges(this.#views[chunk]!, start, end, view, from, to) === 0;
+    return this.#chunks[chunk]!.compare(bytes, from, to, start, end) === 0;
   }
 
   /**

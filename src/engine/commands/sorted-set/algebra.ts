@@ -4,6 +4,7 @@ import { type Budget, forEachIndex, type Steps } from "../../executor/long/budge
 import type { RetryJob } from "../../executor/long/job.ts";
 import { runJob } from "../../executor/long/runner.ts";
 import { Span } from "../../storage/trees/item.ts";
+import { indexesFor, type PackIndex } from "../../storage/trees/pack-index.ts";
 import type { HashMerge } from "../../structures/collections/hash-merge.ts";
 import {
   bytesOfLookups,
@@ -250,10 +251,12 @@ function intersect({ x, sources, result, options }: UnionTask, budget: Budget): 
       return result.addScored(merge.read(member), sum, merge.hash);
     });
   }
+  const indexes = indexesFor(others.length, smallest!.count);
   return eachMember(x, [smallest!], lookups, budget, (found, score) => {
     let sum = orZero(weighted(smallest!, score));
-    for (const source of others) {
-      const other = scoreIn(x, source.handle, found);
+    for (let i = 0; i < others.length; i++) {
+      const source = others[i]!;
+      const other = scoreIn(x, source.handle, found, indexes[i]);
       if (other === undefined) return true;
       sum = aggregate(sum, weighted(source, other));
     }
@@ -270,8 +273,9 @@ function subtract({ x, sources, result }: UnionTask, budget: Budget): GatherStep
       return result.addScored(merge.read(member), score, merge.hash);
     });
   }
+  const indexes = indexesFor(others.length, first!.count);
   return eachMember(x, [first!], Math.max(1, others.length), budget, (found, score) => {
-    const isElsewhere = others.some(({ handle }) => scoreIn(x, handle, found) !== undefined);
+    const isElsewhere = others.some(({ handle }, i) => scoreIn(x, handle, found, indexes[i]) !== undefined);
     return isElsewhere || result.addScored(found, score, hashOf(x, found));
   });
 }
@@ -317,9 +321,14 @@ function* eachMember(
 }
 
 /** The score of a member in a set; undefined if the set has no such member. */
-function scoreIn(x: Execution, handle: number, found: Span): number | undefined {
+function scoreIn(
+  x: Execution,
+  handle: number,
+  found: Span,
+  index: PackIndex | undefined,
+): number | undefined {
   searched.open(x.keyspace, handle);
-  return searched.scoreOf(found);
+  return searched.scoreOf(found, index);
 }
 
 /** ZINTERCARD numkeys key [key ...] [LIMIT limit]. */
@@ -340,8 +349,9 @@ function zintercard(x: Execution): void {
       };
       if (!isQuicker(smallest!.count * lookups, countsOf(all)))
         return merged(own, all, budget, ({ found }) => take(found === all.length));
+      const indexes = indexesFor(others.length, smallest!.count);
       return eachMember(own, [smallest!], lookups, budget, (found) =>
-        take(others.every(({ handle }) => scoreIn(own, handle, found) !== undefined)),
+        take(others.every(({ handle }, i) => scoreIn(own, handle, found, indexes[i]) !== undefined)),
       );
     },
   };

@@ -1,6 +1,7 @@
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { kindOf, kinds } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
+import type { PackIndex } from "../../storage/trees/pack-index.ts";
 import { MemberSet } from "../../structures/collections/member-set.ts";
 import { SortedSet } from "../../structures/collections/sorted-set.ts";
 
@@ -38,8 +39,8 @@ export class ScoredSet {
   }
 
   /** Returns the score of `member`, or undefined if it is not in the set. */
-  scoreOf(member: Span): number | undefined {
-    if (!this.#isSorted) return this.#set.has(member) ? 1 : undefined;
-    return this.#zset.find(member) ? this.#zset.score : undefined;
+  scoreOf(member: Span, index: PackIndex | undefined): number | undefined {
+    if (!this.#isSorted) return this.#set.has(member, index) ? 1 : undefined;
+    return this.#zset.find(member, index) ? this.#zset.score : undefined;
   }
 }

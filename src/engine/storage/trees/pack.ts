@@ -1,6 +1,6 @@
 import { isBuiltInError } from "../../../base/errors.ts";
 import { type Scratch, trackIfShared } from "../../../base/memory/scratch.ts";
-import { compareRanges, copyRange } from "../../../base/words.ts";
+import { comparedBytesMax, compareRanges, copyRange } from "../../../base/words.ts";
 import { type Item, type Shape, Span } from "./item.ts";
 import { compareScores } from "./scores.ts";
 
@@ -191,27 +191,31 @@ export class Pack implements Scratch {
    * Finds an item by its key alone, in a pack of any order. If there is none, moves the cursor to the end.
    */
   search(key: Span): boolean {
-    const { bytes, prefixBytes, isValued, count } = this;
+    const { bytes, view, prefixBytes, isValued, count } = this;
     const length = key.to - key.from;
+    // Keys tend to begin alike, so their last four bytes are compared first. A header precedes a shorter one.
+    const mask = length < 4 ? (1 << (8 * length)) - 1 : -1;
+    let tail = 0;
+    for (let i = Math.max(key.from, key.to - 4); i < key.to; i++) tail = (tail << 8) | key.bytes[i]!;
     let { first: at } = this;
-    for (let slot = 0; slot < count; slot++) {
+    let slot = 0;
+    for (; slot < count; slot++) {
       const text = at + prefixBytes;
       const stored = bytes[text]!;
-      const isSame =
-        stored < timedMark
-          ? stored === length && this.#equals(text + 1, key)
-          : length >= timedMark && this.compareKey(at, key) === 0;
-      if (isSame) {
-        this.at = at;
-        this.slot = slot;
-        return true;
-      }
-      at = stored < timedMark ? text + 1 + stored : this.#afterLongText(text, stored);
+      if (stored >= timedMark) {
+        if (length >= timedMark && this.compareKey(at, key) === 0) break;
+        at = this.#afterLongText(text, stored);
+      } else if (stored === length) {
+        // With `length` in place of `stored`, the CPU can start on the next item before this one is loaded.
+        const end = text + 1 + length;
+        if ((view.getInt32(end - 4) & mask) === tail && this.#equals(text + 1, key)) break;
+        at = end;
+      } else at = text + 1 + stored;
       if (isValued) at = this.#afterText(at);
     }
     this.at = at;
-    this.slot = count;
-    return false;
+    this.slot = slot;
+    return slot < count;
   }
 
   /**
@@ -248,13 +252,13 @@ export class Pack implements Scratch {
   compareKey(at: number, key: Span): number {
     const from = at + this.prefixBytes + 1;
     const length = this.bytes[from - 1]!;
-    if (length > loopBytesMax) return this.#compareLongKey(at, key);
+    if (length > comparedBytesMax) return this.#compareLongKey(at, key);
     return compareRanges(this.view, from, from + length, key.view, key.from, key.to);
   }
 
   #compareLongKey(at: number, key: Span): number {
     this.readKey(at, stored);
-    if (key.length > loopBytesMax)
+    if (key.length > comparedBytesMax)
       return this.bytes.compare(key.bytes, key.from, key.to, stored.from, stored.to);
     return compareRanges(this.view, stored.from, stored.to, key.view, key.from, key.to);
   }
@@ -446,8 +450,6 @@ const longMark = 255;
  * comparing its key.
  */
 export const stride = 5;
-/** Maximum key length in bytes that is compared in a loop. Longer keys use a native call. */
-const loopBytesMax = 128;
 
 const noOffsets: Int32Array = new Int32Array(0);
 const noBytes: Buffer = Buffer.alloc(0);

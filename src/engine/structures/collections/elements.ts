@@ -19,6 +19,7 @@ import {
 } from "../../storage/trees/head.ts";
 import { Item, type Span } from "../../storage/trees/item.ts";
 import { Pack } from "../../storage/trees/pack.ts";
+import type { PackIndex } from "../../storage/trees/pack-index.ts";
 import { Tree } from "../../storage/trees/tree.ts";
 import type { TreeBuilder } from "../../storage/trees/tree-builder.ts";
 import { addWork } from "../added-work.ts";
@@ -469,9 +470,9 @@ export class Elements {
     this.members.open(nodes, shape, index.root, index.height, index.count);
   }
 
-  /** Finds a member of a small sorted set by linear search, since the set is ordered by score. */
-  searchSmall(member: Span): boolean {
-    return this.#small.search(member);
+  /** Finds an element of a small collection by its key alone. The search is linear unless there is an `index`. */
+  searchSmall(key: Span, index?: PackIndex): boolean {
+    return index === undefined ? this.#small.search(key) : index.search(this.#small, key);
   }
 
   /**

@@ -1,5 +1,6 @@
 import { kinds } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
+import type { PackIndex } from "../../storage/trees/pack-index.ts";
 import { scoreOf, setScore } from "../../storage/trees/scores.ts";
 import type { CommandContext } from "../command-context.ts";
 import { Elements } from "./elements.ts";
@@ -30,12 +31,12 @@ export class SortedSet {
    * Looks up a member and sets `score`. Returns whether it exists. In a large set this does not move the
    * cursor; `rankOf` does.
    */
-  find(member: Span): boolean {
-    this.#isFound = this.#find(member);
+  find(member: Span, index?: PackIndex): boolean {
+    this.#isFound = this.#find(member, index);
     return this.#isFound;
   }
 
-  #find(member: Span): boolean {
+  #find(member: Span, index: PackIndex | undefined): boolean {
     const { elements } = this;
     if (elements.count === 0) return false;
     if (elements.isTree) {
@@ -43,7 +44,7 @@ export class SortedSet {
       this.readScoreOfMember();
       return true;
     }
-    if (!elements.searchSmall(member)) return false;
+    if (!elements.searchSmall(member, index)) return false;
     this.readScore();
     return true;
   }
