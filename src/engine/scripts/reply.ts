@@ -1,4 +1,3 @@
-import { formatDouble } from "../../base/math/double.ts";
 import { allocateExternal, spend } from "../../lua/budget.ts";
 import { fieldOf } from "../../lua/run/access.ts";
 import { Table } from "../../lua/table.ts";
@@ -61,7 +60,7 @@ function writeTable(out: ReplyWriter, table: Table, protocol: number, depth: num
   }
   const double = fieldOf(table, "double");
   if (typeof double === "number") {
-    out.double(formatDouble(double));
+    out.score(double);
     return;
   }
   const map = fieldOf(table, "map");

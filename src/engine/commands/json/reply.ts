@@ -1,5 +1,4 @@
 import { int64Max } from "../../../base/int64.ts";
-import { formatDouble } from "../../../base/math/double.ts";
 import { stepsPerConversion } from "../../../json/costs.ts";
 import type { Meter } from "../../../json/meter.ts";
 import { countOf, endOf, payloadOf, tags, typeAt } from "../../../json/node.ts";
@@ -32,7 +31,7 @@ export function replyNumber(x: Execution, bytes: Buffer, at: number, meter: Mete
   const value = numberAt(bytes, at, meter);
   if (typeAt(bytes, at) === "number") {
     meter.spend(stepsPerConversion);
-    x.out.double(formatDouble(Number(value)));
+    x.out.score(Number(value));
   } else if (typeof value === "bigint" && value > int64Max) x.out.bigNumber(String(value));
   else replyInteger(x, value);
 }

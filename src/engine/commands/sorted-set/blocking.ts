@@ -1,4 +1,3 @@
-import { formatDouble } from "../../../base/math/double.ts";
 import { stepsPerHashedByte } from "../../costs.ts";
 import type { Blocking, EngineCommands } from "../../executor/engine-command.ts";
 import { setEvent } from "../../executor/events.ts";
@@ -67,7 +66,7 @@ function popOne(x: Execution, key: number, isMax: boolean): boolean {
   zset.forEach(first, first + 1, false, (popped, score) => {
     x.work += popped.length * (1 + stepsPerHashedByte);
     replySpan(x, popped);
-    x.out.double(formatDouble(score));
+    x.out.score(score);
     return true;
   });
   zset.removeRange(first, 1);

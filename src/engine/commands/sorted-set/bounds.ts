@@ -1,5 +1,5 @@
 import type { Int64 } from "../../../base/int64.ts";
-import { readDouble as parseBound } from "../../../base/math/parse-double.ts";
+import { parseShortDecimal, readDouble } from "../../../base/math/parse-double.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { Span } from "../../storage/trees/item.ts";
 import type { SortedSet } from "../../structures/collections/sorted-set.ts";
@@ -62,11 +62,16 @@ interface ScoreBound {
  * string as 0.
  */
 function readScore({ args }: Execution, index: number): ScoreBound | undefined {
-  const text = args.quoted(index);
-  const isExcluded = text.startsWith("(");
-  const number = (isExcluded ? text.slice(1) : text).replace(/^[ \t\n\v\f\r]+(?=.)/s, "");
-  const score = number === "" ? 0 : parseBound(number);
+  const [start, end] = [args.start[index]!, args.end[index]!];
+  const isExcluded = start < end && args.bytes[start] === OPENING_PARENTHESIS;
+  const skipped = isExcluded ? 1 : 0;
+  const score =
+    parseShortDecimal(args.bytes, start + skipped, end) ?? parseBound(args.quoted(index).slice(skipped));
   return score === undefined ? undefined : { score, isExcluded };
+}
+
+function parseBound(text: string): number | undefined {
+  return text === "" ? 0 : readDouble(text.replace(/^[ \t\n\v\f\r]+(?=.)/s, ""));
 }
 
 /**
@@ -98,4 +103,5 @@ function rankOfBound(x: Execution, zset: SortedSet, index: number, isEnd: boolea
   return zset.rankOfMember(bound, (sign === "(") !== isEnd, !isEnd);
 }
 
+const OPENING_PARENTHESIS = 40;
 const bound: Span = new Span();
