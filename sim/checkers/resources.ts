@@ -45,8 +45,8 @@ export function boundsAtRest(nodes: number): Bounds {
     "PagePool.spares": limits.sparePagesMax,
     "PagePool.spareBytes": limits.sparePagesMax * pageBytes,
     "SegmentPool.spares": limits.spareSegmentsMax,
-    "OutputPool.spareBytes": limits.outputSpareBytes,
-    "OutputPool.spares[]": any,
+    "BufferPool.spareBytes": limits.outputSpareBytes,
+    "BufferPool.spares[]": any,
     ...each("ReplyWriter.buffer ReplyWriter.view", limits.spareReplyBytesMax),
     ...each("Slab.bytes Slab.view", defaults.bulkBlockBytes),
 

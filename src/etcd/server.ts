@@ -1,11 +1,11 @@
 import { type Address, isWildcardHost, type ListenAddress } from "../base/address.ts";
 import { limits } from "../base/limits.ts";
+import { BufferPool } from "../base/memory/buffer-pool.ts";
 import { type Clock, sleep, type Timer } from "../platform/clock.ts";
 import { listenOnAll } from "../platform/net/listener-set.ts";
 import type { Listener, Stream, StreamHandler } from "../platform/net/net.ts";
 import type { Random } from "../platform/random.ts";
 import { realMicrotask } from "../platform/real-time.ts";
-import { OutputPool } from "../protocol/output-pool.ts";
 import { catchUp } from "../replica/caller.ts";
 import type { MemberChanges } from "../replica/contract.ts";
 import { PortGuard } from "../server/access/port-guard.ts";
@@ -86,7 +86,7 @@ export class EtcdServer implements CallHost {
   readonly #guard: PortGuard;
   readonly #gate: StartupGate;
   readonly #gateway: Gateway;
-  readonly #outputPool = new OutputPool(limits.outputSpareBytes);
+  readonly #outputPool = new BufferPool(limits.outputSpareBytes);
   readonly #open = new Map<Stream, HttpVersionDetector>();
   readonly #grpc = new Set<Http2Connection>();
   readonly #toFlush: Http2Connection[] = [];

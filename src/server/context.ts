@@ -1,4 +1,5 @@
 import type { Alarm } from "../base/health.ts";
+import type { BufferPool } from "../base/memory/buffer-pool.ts";
 import type { ReplicatedLimits } from "../engine/replicated-limits.ts";
 import type { Relay } from "../peers/contract.ts";
 import type { Clock } from "../platform/clock.ts";
@@ -9,7 +10,6 @@ import type { TlsInfo } from "../platform/net/tls-port.ts";
 import type { HostProcess, LoopWatch } from "../platform/process.ts";
 import type { Arguments } from "../protocol/arguments.ts";
 import type { Command } from "../protocol/commands/definition.ts";
-import type { OutputPool } from "../protocol/output-pool.ts";
 import type { PushMessage } from "../protocol/push-message.ts";
 import type { ReplyWriter } from "../protocol/reply-writer.ts";
 import type { PubSubHub } from "../pubsub/hub.ts";
@@ -132,7 +132,7 @@ export interface ServerContext {
   readonly commandLogs: CommandLogs;
   readonly latency: LatencyMonitor;
   readonly loop: LoopWatch;
-  readonly outputPool: OutputPool;
+  readonly outputPool: BufferPool;
   readonly backups: Backups;
   readonly rdbExports: RdbExports;
   readonly migrationTargets: TargetPool;

@@ -66,6 +66,11 @@ export const clientLimits = {
    */
   outputSpareBytes: 16_777_216, // 16 MiB
   /**
+   * Maximum total size of the pool of reusable buffers for requests that are split across reads. It is enough for
+   * 32 requests of 100 KB that end in the same event loop iteration.
+   */
+  inputSpareBytes: 4_194_304, // 4 MiB
+  /**
    * Maximum bytes of replies (about 5,000 replies) that a connection buffers while earlier commands in its
    * pipeline wait to be replicated. Above this, its later commands are delayed.
    */

@@ -1,9 +1,9 @@
 import { limits } from "../../base/limits.ts";
+import type { BufferPool } from "../../base/memory/buffer-pool.ts";
 import { ProtobufWriter } from "../../base/protobuf.ts";
 import type { Stream } from "../../platform/net/net.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { commandNamed } from "../../protocol/commands/table.ts";
-import type { OutputPool } from "../../protocol/output-pool.ts";
 import type { Settings } from "../../settings/settings.ts";
 import { decode, encode } from "../messages/codec.ts";
 import type { Draft, Message } from "../messages/schema.ts";
@@ -73,7 +73,7 @@ export class Client {
   readonly #reads: RequestLane;
   readonly #staleReads: RequestLane;
 
-  constructor(store: Store, pool: OutputPool, stream?: Stream) {
+  constructor(store: Store, pool: BufferPool, stream?: Stream) {
     this.stream = stream;
     this.settings = store.settings;
     this.memory = new ConnectionMemory(store, stream);

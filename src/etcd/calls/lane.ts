@@ -2,9 +2,9 @@ import { assert } from "../../base/assert.ts";
 import { Fifo } from "../../base/fifo.ts";
 import { limits } from "../../base/limits.ts";
 import { copyForQueue } from "../../base/memory/allocations.ts";
+import type { BufferPool } from "../../base/memory/buffer-pool.ts";
 import { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
-import type { OutputPool } from "../../protocol/output-pool.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { writeNumber } from "../../protocol/text-bytes.ts";
 import { LATER, type Origin, type ReadMode, type Request } from "../../replica/contract.ts";
@@ -80,7 +80,7 @@ export class RequestLane implements Origin {
   #isPaused = false;
   #isReadAborted = false;
 
-  constructor(store: Store, readMode: ReadMode, pool: OutputPool, memory: ConnectionMemory) {
+  constructor(store: Store, readMode: ReadMode, pool: BufferPool, memory: ConnectionMemory) {
     this.#store = store;
     this.#memory = memory;
     this.out = new LaneWriter(pool);

@@ -6,8 +6,8 @@ import { after, test } from "node:test";
 import { until } from "../../../test/support/until.ts";
 import { lowerLimits } from "../../../test/support/with-limits.ts";
 import { limits } from "../../base/limits.ts";
+import { BufferPool } from "../../base/memory/buffer-pool.ts";
 import { systemNet } from "../../platform/net/net-system.ts";
-import { OutputPool } from "../../protocol/output-pool.ts";
 import { Http2Connection, type Http2Host } from "./connection.ts";
 import { preface } from "./frames.ts";
 import { HeaderBlock } from "./header-block.ts";
@@ -54,7 +54,7 @@ class Echo implements StreamHandler {
 const echoes: Echo[] = [];
 let closed = 0;
 const host: Http2Host = {
-  outputPool: new OutputPool(1e6),
+  outputPool: new BufferPool(1e6),
   accept(stream) {
     const echo = new Echo(stream);
     echoes.push(echo);

@@ -1,6 +1,6 @@
 import { limits } from "../../base/limits.ts";
+import type { BufferPool } from "../../base/memory/buffer-pool.ts";
 import type { StreamHandler as SocketHandler, Stream } from "../../platform/net/net.ts";
-import type { OutputPool } from "../../protocol/output-pool.ts";
 import { FrameError, type FrameHandler, FrameReader } from "./frame-reader.ts";
 import { FrameWriter, initialWindow, windowMax } from "./frame-writer.ts";
 import { errorCodes, flags, frameTypes, settingIds } from "./frames.ts";
@@ -11,7 +11,7 @@ import { Http2Stream, nullHandler, type StreamHandler } from "./stream.ts";
 
 /** The services that an HTTP/2 connection needs from its server. */
 export interface Http2Host {
-  readonly outputPool: OutputPool;
+  readonly outputPool: BufferPool;
   /** Whether the client is still unauthenticated, in which case lower limits apply. Defaults to false. */
   isUnauthenticated?(): boolean;
   /** Returns the handler for a new stream. */

@@ -1,6 +1,6 @@
 import { limits } from "../../base/limits.ts";
+import type { BufferPool } from "../../base/memory/buffer-pool.ts";
 import type { Stream } from "../../platform/net/net.ts";
-import type { OutputPool } from "../../protocol/output-pool.ts";
 import { FrameBuffer, frameTypes } from "./frames.ts";
 import { type Header, KnownFields } from "./known-fields.ts";
 import type { Http2Stream } from "./stream.ts";
@@ -40,7 +40,7 @@ export class FrameWriter {
   #window = initialWindow;
   #isFlushing = false;
 
-  constructor(socket: Stream, pool: OutputPool, events: OutletEvents) {
+  constructor(socket: Stream, pool: BufferPool, events: OutletEvents) {
     this.#events = events;
     this.#socket = socket;
     this.#out = new FrameBuffer(pool);

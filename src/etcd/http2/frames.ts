@@ -1,4 +1,4 @@
-import type { OutputPool } from "../../protocol/output-pool.ts";
+import type { BufferPool } from "../../base/memory/buffer-pool.ts";
 
 /** The connection preface, which a client sends before its first frame. */
 export const preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
@@ -46,10 +46,10 @@ export class FrameBuffer {
   /** The buffered frames are in buffer[0, length). */
   buffer: Buffer = none;
   length = 0;
-  readonly #pool: OutputPool;
-  #output: ReturnType<OutputPool["take"]> | undefined;
+  readonly #pool: BufferPool;
+  #output: ReturnType<BufferPool["take"]> | undefined;
 
-  constructor(pool: OutputPool) {
+  constructor(pool: BufferPool) {
     this.#pool = pool;
   }
 

@@ -1,3 +1,4 @@
+import type { BufferPool } from "../../base/memory/buffer-pool.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Protocol } from "../../protocol/protocol-detector.ts";
 import { RequestDecoder } from "../../protocol/request-decoder.ts";
@@ -9,6 +10,7 @@ const STAR = 42;
 
 export interface InputParts {
   readonly clock: Clock;
+  readonly pool: BufferPool;
   /** The protocol of a client that starts with inline commands: the setting `inline-protocol`. */
   readonly inlineProtocol: Protocol | "auto";
   /** Whether the client still has to authenticate. */
@@ -23,7 +25,7 @@ export interface InputParts {
 
 /** Buffers a client's unprocessed input and detects its protocol. */
 export class Input {
-  readonly kept: InputBuffer = new InputBuffer();
+  readonly kept: InputBuffer;
   /** Undefined until the client's protocol is known. */
   decoder: RequestDecoder | TextDecoder | undefined;
   readonly #parts: InputParts;
@@ -32,6 +34,7 @@ export class Input {
 
   constructor(parts: InputParts) {
     this.#parts = parts;
+    this.kept = new InputBuffer(parts.pool);
   }
 
   /** The memory for the argument offsets of the command being decoded. */

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
+import { BufferPool } from "../../../src/base/memory/buffer-pool.ts";
 import { Engine } from "../../../src/engine/engine.ts";
 import { encodeArguments } from "../../../src/engine/executor/transaction.ts";
 import { engineVersionMax } from "../../../src/engine/version.ts";
 import type { Arguments } from "../../../src/protocol/arguments.ts";
 import type { Command } from "../../../src/protocol/commands/definition.ts";
 import { arityFits, commandNamed, findResolved } from "../../../src/protocol/commands/table.ts";
-import { OutputPool } from "../../../src/protocol/output-pool.ts";
 import { type Reply, ReplyError } from "../../../src/protocol/reply.ts";
 import { REPLY, ReplyDecoder } from "../../../src/protocol/reply-decoder.ts";
 import { ReplyWriter } from "../../../src/protocol/reply-writer.ts";
@@ -26,7 +26,7 @@ export class EngineClient {
   /** The number of time slices that the last command took. */
   turns = 0;
   // Allocating new buffers would take longer than most commands.
-  readonly #pool = new OutputPool(64 * 1024);
+  readonly #pool = new BufferPool(64 * 1024);
   readonly #decoder = new ReplyDecoder("bytes");
 
   constructor(engine: Engine = new Engine([1, 2], newPagePool())) {

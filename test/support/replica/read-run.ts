@@ -1,4 +1,4 @@
-import { OutputPool } from "../../../src/protocol/output-pool.ts";
+import { BufferPool } from "../../../src/base/memory/buffer-pool.ts";
 import { ReplyWriter } from "../../../src/protocol/reply-writer.ts";
 import { ClusterTime } from "../../../src/replica/apply/cluster-time.ts";
 import { type AppliedState, ApplyProgress } from "../../../src/replica/apply/progress.ts";
@@ -23,7 +23,7 @@ import { TurnClock } from "../server/turn-clock.ts";
 import { newWriteQueue, words } from "./write-queue.ts";
 
 // Allocating new buffers would take longer than most reads.
-const pool = new OutputPool(64 * 1024);
+const pool = new BufferPool(64 * 1024);
 const defaults: ReadOptions = { readMode: "linearizable", readQuorum: 0, readLagMs: 0 };
 
 /** The reads of a member whose Raft core and event loop the test controls. The key "k" has the value "v". */

@@ -3,6 +3,7 @@ import { type HostProcess, systemProcess } from "../../../src/platform/process.t
 import type { ServerParts } from "../../../src/server/context.ts";
 import { Server } from "../../../src/server/server.ts";
 import type { ServerSettings } from "../../../src/settings/settings.ts";
+import { overwriteSpares } from "./overwrite-spares.ts";
 
 const usualSettings: ServerSettings = {
   redirect: "forward",
@@ -58,5 +59,6 @@ export function makeServer(
     },
     { ...usualSettings, ...changes },
   );
+  overwriteSpares(server.inputPool);
   return server;
 }

@@ -1,0 +1,74 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { encodeRequest } from "../../src/protocol/request-encoder.ts";
+import { Conversation, local, openDurably } from "../support/server/conversation.ts";
+import { lowerLimits } from "../support/with-limits.ts";
+
+// Test servers overwrite an input buffer when it returns to the pool, so a remaining reference changes a reply.
+
+/** Returns a value that needs two reads, and whose bytes differ from their neighbors. */
+function value(word: string): string {
+  return word.padEnd(70_000, "0123456789");
+}
+
+/** Returns a function that sends a command, and returns all that each client has received since its last call. */
+function sender(conversation: Conversation): (client: number, ...words: string[]) => string[] {
+  return (client, ...words) => {
+    conversation.take({ client, sends: encodeRequest(words) });
+    return conversation.clients.map(({ replies }) => Buffer.concat(replies.splice(0)).toString("latin1"));
+  };
+}
+
+async function openInMemory(): Promise<Conversation> {
+  const conversation = new Conversation(local, "calm", { slowlogMicros: 0 });
+  await conversation.open(3);
+  return conversation;
+}
+
+for (const [kind, open] of [
+  ["in memory", openInMemory],
+  ["with a log", async () => (await openDurably(3, 1, { slowlogMicros: 0 })).conversation],
+] as const) {
+  test(`${kind}, nothing references the input buffer of an accepted command`, async () => {
+    const conversation = await open();
+    const send = sender(conversation);
+    const expect = (received: string | undefined, text: string): void =>
+      assert.ok(received!.includes(text), `${text.slice(0, 20)} is missing in ${received!.slice(0, 80)}`);
+
+    send(2, "MONITOR");
+    conversation.clients[2]!.isReading = false;
+    send(0, "SET", "k", value("stored"));
+    expect(send(0, "GET", "k")[0], value("stored"));
+    conversation.take({ client: 2, does: "read again" });
+    expect(send(2, "RESET")[2], '"SET" "k" "stored0123');
+    expect(send(0, "ECHO", value("echoed"))[0], value("echoed"));
+    expect(send(0, "SLOWLOG", "GET")[0], "echoed0123");
+
+    send(0, "MULTI");
+    send(0, "SET", "k", value("queued"));
+    send(0, "GET", "k");
+    expect(send(0, "EXEC")[0], value("queued"));
+
+    send(1, "BLPOP", ...Array<string>(70).fill("x".repeat(1_000)), "list", "0");
+    expect(send(0, "RPUSH", "list", value("popped"))[1], `list\r\n$70000\r\n${value("popped")}`);
+
+    send(1, "SUBSCRIBE", "channel");
+    conversation.clients[1]!.isReading = false;
+    send(0, "PUBLISH", "channel", value("published"));
+    conversation.take({ client: 1, does: "read again" });
+    expect(send(1, "RESET")[1], value("published"));
+
+    using _ = lowerLimits({ wholeArgumentBytesMax: 4_096, partBytes: 10_000 });
+    send(0, "SET", "k", value("split"));
+    expect(send(0, "GET", "k")[0], value("split"));
+  });
+}
+
+test("requests of all clients share the spare buffers, which are released within a second", async () => {
+  const conversation = await openInMemory();
+  const { inputPool } = conversation.server;
+  for (const client of [0, 1, 2]) sender(conversation)(client, "SET", "k", value(""));
+  assert.equal(inputPool.spareBytes, 131_072);
+  conversation.take({ passesMs: 1_000 });
+  assert.equal(inputPool.spareBytes, 0);
+});
