@@ -108,7 +108,7 @@ export class Stats {
   }
 
   get errorReplies(): number {
-    return sum(this.errors.values());
+    return sum([...this.errors.values()]);
   }
 
   /**
@@ -251,8 +251,8 @@ export class Rate {
 const rateSamples = 16;
 const sampleMs = 100;
 
-function sum(numbers: Iterable<number>): number {
+function sum(numbers: ArrayLike<number>): number {
   let total = 0;
-  for (const number of numbers) total += number;
+  for (let i = 0; i < numbers.length; i++) total += numbers[i]!;
   return total;
 }

@@ -34,6 +34,7 @@ function chosen(args: Arguments): readonly Section[] {
 function textOf({ title, fields }: Section, { server, state }: ClientContext): string {
   // Clients poll INFO to learn when loading ends, but may turn out to have no access to the data.
   const isHidden = title === "Keyspace" && server.access.early.lacksUsers;
-  const lines = (isHidden ? [] : fields(server, state.port)).map(([name, value]) => `${name}:${value}\r\n`);
-  return `# ${title}\r\n${lines.join("")}`;
+  let text = `# ${title}\r\n`;
+  for (const field of isHidden ? [] : fields(server, state.port)) text += `${field[0]}:${field[1]}\r\n`;
+  return text;
 }
