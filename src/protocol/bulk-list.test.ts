@@ -14,10 +14,18 @@ function listOf(some: readonly Buffer[]): BulkList {
   return list;
 }
 
-test("two lists are joined into the RESP encoding of all their arguments", () => {
-  const args = listOf(words.slice(0, 10)).toCommand(listOf(words.slice(10)));
+test("a head and a list are joined into the RESP encoding of all their arguments", () => {
+  const args = listOf(words.slice(10)).toCommand(words.slice(0, 10));
   assert.ok(args.bytes.subarray(args.from, args.to).equals(encodeRequest(words)));
   assert.deepEqual(args.copiesOf(), words);
+});
+
+test("a command fills its buffer exactly, whatever the digits of its lengths", () => {
+  for (const size of [0, 8, 9, 10, 98, 99, 100, 999, 1_000]) {
+    const head = ["\xff".repeat(size), ...Array<string>(size).fill("")];
+    const expected = encodeRequest([...head, "last"].map((word) => Buffer.from(word, "latin1")));
+    assert.deepEqual(listOf([Buffer.from("last")]).toCommand(head).bytes, expected);
+  }
 });
 
 test("a copy has the first arguments", () => {

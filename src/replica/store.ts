@@ -63,9 +63,9 @@ export class EngineStore implements Store {
     this.isFull = this.#engine.executor.isAlmostFull;
   }
 
-  revisionOf(db: number, key: Buffer): number {
+  revisionOf(db: number, key: Buffer, from?: number, to?: number): number {
     this.#removeExpired();
-    return this.#engine.revisionOf(db, key);
+    return this.#engine.revisionOf(db, key, from, to);
   }
 
   hasKey(db: number, key: Buffer): boolean {

@@ -403,10 +403,10 @@ export class State {
     return result;
   }
 
-  /** The revision that last modified a key, which WATCH compares; 0 if the key does not exist. */
-  revisionOf(db: number, key: Buffer): number {
+  /** The revision that last modified the key in bytes [from, to), which WATCH compares; 0 if the key does not exist. */
+  revisionOf(db: number, key: Buffer, from: number = 0, to: number = key.length): number {
     const keyspace = this.keyspaces[db]!;
-    const handle = keyspace.peek(key, 0, key.length);
+    const handle = keyspace.peek(key, from, to);
     return handle === 0 ? 0 : modifiedOf(keyspace.arena, handle);
   }
 

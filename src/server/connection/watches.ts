@@ -98,22 +98,23 @@ export class Watches {
   /**
    * Watches all keys of a WATCH command, or none if they exceed a limit. Returns the error for that, "" if there is none.
    * Skips keys over the length limit: no such key can exist, so it cannot change either.
+   * `revisionAt` returns the revision of the key in an argument.
    * `missingKeys` is absent if WATCH was forwarded, because the receiver then watches the missing keys.
    */
   add(
     db: number,
     args: Arguments,
-    revisionOf: (db: number, key: Buffer) => number,
+    revisionAt: (index: number) => number,
     keysMax: number = limits.watchedKeysMax,
     missingKeys?: MissingKeys,
   ): string {
-    const added: Map<string, Buffer> = new Map();
+    const added: Map<string, number> = new Map();
     let { bytes } = this;
     for (let i = 1; i < args.count; i++) {
       if (args.lengthOf(i) > limits.keyBytesMax) continue;
       const name = `${db} ${args.text(i)}`;
       if (this.#keys.has(name) || added.has(name)) continue;
-      added.set(name, copyToKeep(args.bytes.subarray(args.start[i], args.end[i])));
+      added.set(name, i);
       bytes += args.lengthOf(i);
       if (this.#keys.size + added.size <= keysMax && bytes <= limits.watchedBytesMax) continue;
       this.reject();
@@ -121,8 +122,9 @@ export class Watches {
         ? `TOO_LARGE a connection may watch ${keysMax} keys`
         : `TOO_LARGE watched keys exceed the limit of ${limits.watchedBytesMax} bytes`;
     }
-    for (const [name, key] of added) {
-      const watched = { db, key, revision: revisionOf(db, key) };
+    for (const [name, i] of added) {
+      const key = copyToKeep(args.bytes.subarray(args.start[i], args.end[i]));
+      const watched = { db, key, revision: revisionAt(i) };
       this.#keys.set(name, watched);
       if (watched.revision !== 0 || missingKeys === undefined) continue;
       missingKeys.add(watched, name);

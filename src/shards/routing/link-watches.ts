@@ -29,11 +29,11 @@ export class LinkWatches implements ReceiverWatches {
   }
 
   watch({ state: { db }, out, server }: ClientContext, args: Arguments): void {
-    const revisionOf = (db: number, key: Buffer): number => server.replica.store.revisionOf(db, key);
-    const revisions = Array.from({ length: args.count - 1 }, (_, i) => revisionOf(db, args.copyOf(i + 1)));
+    const revisionAt = (i: number): number => server.replica.store.revisionOf(db, args.copyOf(i));
+    const revisions = Array.from({ length: args.count - 1 }, (_, i) => revisionAt(i + 1));
     if (this.isEnabled && revisions.includes(0)) {
       const { ownLimits, missingKeys } = server;
-      const refusal = this.#watched.add(db, args, revisionOf, ownLimits.watchedKeysMax, missingKeys);
+      const refusal = this.#watched.add(db, args, revisionAt, ownLimits.watchedKeysMax, missingKeys);
       if (refusal !== "") {
         out.error(refusal);
         return;

@@ -33,7 +33,7 @@ export class WatchJob extends SingleJob {
     const { watched, db } = this.#state;
     const revisions = new Map(elementsOf(reply).map((revision, i) => [args.text(i + 1), numberOf(revision)]));
     this.hasWatches = [...revisions.values()].some((revision) => revision < 0);
-    const refusal = watched.add(db, args, (_, key) => revisions.get(key.toString("latin1"))!);
+    const refusal = watched.add(db, args, (i) => revisions.get(args.text(i))!);
     super.accept(refusal === "" ? okReply : errorReply(refusal));
   }
 }
