@@ -16,7 +16,7 @@ const notOurs: ReadonlySet<string> = new Set([
   "package-lock.json",
 ]);
 
-const textFile = /(?:\.(?:ts|js|json|jsonc|md|yaml|yml|sh|txt|html|css)|\/\.ci\/run|LICENSE|Dockerfile)$/;
+const textFile = /(?:\.(?:ts|js|wat|json|jsonc|md|yaml|yml|sh|txt|html|css)|\/\.ci\/run|LICENSE|Dockerfile)$/;
 
 const files = filesUnder(root).filter((path) => textFile.test(path));
 const code = files.filter((path) => /\.(?:ts|js)$|\/\.ci\/run$/.test(path));

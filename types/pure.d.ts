@@ -31,6 +31,8 @@ interface BufferConstructor {
   allocUnsafeSlow(sizeBytes: number): Buffer;
   from(text: string, encoding?: BufferEncoding): Buffer;
   from(bytes: Uint8Array | readonly number[]): Buffer;
+  /** Shares the memory instead of copying it. */
+  from(memory: ArrayBuffer): Buffer;
   of(...bytes: number[]): Buffer;
   concat(list: readonly Uint8Array[], totalLength?: number): Buffer;
   byteLength(text: string, encoding?: BufferEncoding): number;

@@ -28,7 +28,8 @@ const fixed: Readonly<Record<string, string>> = {
     containerBufferShare containerRelayShare containerBytesSafe retentionDiskShare retentionSnapshotFactor
     retentionFreeBytesMin retentionFillBytesPerSecond retentionReleaseMs connectionsGuaranteed containerRefuseShare lowSpaceShare
     lowSpaceShareBytes lowSpaceBytesMin`,
-  "The size of a buffer, on which no result depends": "logZeroWriteBytes spareFrameBytesMax inputSpareBytes",
+  "The size of a buffer, on which no result depends":
+    "logZeroWriteBytes spareFrameBytesMax spareBitopBytesMax inputSpareBytes",
   "The valid range of a setting": "clientsBytesMin configBytesMax intendedVotersMax etcdRaisedOperationsMax",
   "Lowered by greedy-client.ts or etcd/slicing.ts": "sessionsMax etcdElementsPerSlice etcdChangedBytesAtOnce",
 };

@@ -1,4 +1,5 @@
 import { readFileSync } from "node:fs";
+import { allocations } from "../base/memory/allocations.ts";
 
 // glibc keeps buffers of up to 32 MiB in its heap, which shrinks only from its end, so freeing them rarely returns
 // memory to the system. A WebAssembly memory has a mapping of its own, which is unmapped when it is collected. So has
@@ -59,8 +60,13 @@ function map(bytes: number): Buffer | undefined {
 function shouldMap(): boolean {
   if (process.platform !== "linux" || process.env.MALLOC_MMAP_THRESHOLD_ !== undefined) return false;
   const hasGlibcAtHighAddress = /^[4-9a-f][\da-f]{11}-.*\/libc(\.so\.6|-2\.)/m;
-  return (
-    hasGlibcAtHighAddress.test(readFileSync("/proc/self/maps", "latin1")) &&
-    /^Max address space +unlimited/m.test(readFileSync("/proc/self/limits", "latin1"))
-  );
+  return hasGlibcAtHighAddress.test(readFileSync("/proc/self/maps", "latin1")) && !isAddressSpaceLimited();
 }
+
+function isAddressSpaceLimited(): boolean {
+  if (process.platform !== "linux") return false;
+  return !/^Max address space +unlimited/m.test(readFileSync("/proc/self/limits", "latin1"));
+}
+
+// The kernels of the pure modules create WebAssembly memories too, but cannot read the limit themselves.
+allocations.isAddressSpaceLimited = isAddressSpaceLimited;

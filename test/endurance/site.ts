@@ -62,6 +62,7 @@ export const poolLimits: Limits = {
   etcdSpareBytesMax: 65_536,
   spareReplyBytesMax: 65_536,
   spareFrameBytesMax: 65_536,
+  spareBitopBytesMax: 65_536,
   httpSamplesMax: 2,
   spareSegmentsMax: 0,
 };

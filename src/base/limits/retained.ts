@@ -8,6 +8,8 @@ export const retainedLimits = {
   spareReplyBytesMax: 1_048_576, // 1 MiB
   /** Maximum size of the buffer that an encoder of messages between members keeps for the next one. */
   spareFrameBytesMax: 1_048_576, // 1 MiB
+  /** Maximum size of the buffer that BITOP keeps for its next result. It holds a bit for each of 8 million IDs. */
+  spareBitopBytesMax: 1_048_576, // 1 MiB
   /** Maximum number of samples of write times for OBJECT IDLETIME: one per second for about an hour, and fewer before that. */
   writeTimesMax: 4_096,
   /** Maximum number of remembered event loop pauses. Timeouts reach back a few seconds, in which far fewer pauses fit. */

@@ -9,6 +9,8 @@ export const allocations: {
   readonly listeners: Set<(bytes: number) => void>;
   /** Allocates a buffer whose memory returns to the system when it is freed. Set if the process has a limit. */
   allocateReleasable?: ((bytes: number, isReplacement: boolean) => Buffer) | undefined;
+  /** Whether the process has a limit of virtual memory (`ulimit -v`). Throws if that cannot be determined. */
+  isAddressSpaceLimited?: (() => boolean) | undefined;
 } = { bytes: 0, listeners: new Set() };
 
 const notifiedEveryBytes = 4 * 2 ** 20;

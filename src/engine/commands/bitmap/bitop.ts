@@ -1,5 +1,7 @@
-import { combineBits, countOccurrences } from "../../../base/bits.ts";
-import { viewOf } from "../../../base/words.ts";
+import { combineBits, combinedBits, countOccurrences } from "../../../base/bits.ts";
+import { windowBytes } from "../../../base/kernels/bitmap.ts";
+import { limits } from "../../../base/limits.ts";
+import { copyBytes, viewOf } from "../../../base/words.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import { bitsPerStep, stepsPerCombinedChunk, stepsPerNewChunk } from "../../costs.ts";
 import { refusesMemory, refusesWork } from "../../executor/command-work.ts";
@@ -81,10 +83,24 @@ function bitop(x: Execution): void {
     const old = findKey(x, 2);
     if (old !== 0) removeRecord(x, old);
   } else {
-    markRaw(arena, putBytes(x, 2, combine(x, operation, sources, 0, Buffer.allocUnsafe(size)), 0, size, 0));
+    const result = resultBuffer(size);
+    for (let at = 0; at < size; at += windowBytes) {
+      const length = Math.min(windowBytes, size - at);
+      copyBytes(combine(x, operation, sources, at, length), 0, length, result, at);
+    }
+    markRaw(arena, putBytes(x, 2, result, 0, size, 0));
   }
   x.out.integer(size);
 }
+
+/** Returns an uninitialized buffer of at least `size` bytes. Allocating one would take longer than filling it. */
+function resultBuffer(size: number): Buffer {
+  if (size > limits.spareBitopBytesMax) return Buffer.allocUnsafeSlow(size);
+  if (size > spareResult.length) spareResult = Buffer.allocUnsafeSlow(size);
+  return spareResult;
+}
+
+let spareResult: Buffer = Buffer.alloc(0);
 
 /** Stores a result of `size` bytes in chunks, in time slices if it is large. */
 function storeChunked(
@@ -118,12 +134,11 @@ function* combineChunks(
   size: number,
 ): Steps {
   const writer = new ChunkWriter().open(x);
-  const chunk = Buffer.alloc(chunkBytes);
   let sources = peekSources(x);
   for (let at = 0; ; at += chunkBytes) {
     if (operation !== not) at = nextStored(x, sources, at, size);
     if (at >= size) break;
-    writer.write(at, combine(x, operation, sources, at, chunk), 0, Math.min(chunkBytes, size - at));
+    writer.write(at, combine(x, operation, sources, at, chunkBytes), 0, Math.min(chunkBytes, size - at));
     if (!budget.spend(sources.length * stepsPerCombinedChunk)) continue;
     yield;
     // Records may move between slices.
@@ -149,47 +164,46 @@ function nextStored(x: Execution, sources: readonly number[], from: number, to: 
 }
 
 /**
- * Fills `joined` with the result from offset `at` on, and returns it. The range must not cross a chunk boundary
- * in any of the records `sources`.
+ * Computes `size` bytes of the result from offset `at` on, and returns a shared buffer that starts with them. The range
+ * must not be longer than `windowBytes`, or cross a chunk boundary in any of the records `sources`.
  */
 function combine(
   x: Execution,
   operation: Operation | NewOperator,
   sources: readonly number[],
   at: number,
-  joined: Buffer,
+  size: number,
 ): Buffer {
-  joined.fill(typeof operation === "object" ? operation.before : 0);
-  if (typeof operation === "object") for (const handle of sources) join(x, handle, at, operation, joined);
-  else if (operation === "one") keepUnique(x, sources, at, joined);
+  const joined = combinedBits().fill(typeof operation === "object" ? operation.before : 0, 0, size);
+  if (typeof operation === "object") for (const handle of sources) join(x, handle, at, operation, size);
+  else if (operation === "one") keepUnique(x, sources, at, size);
   else {
-    for (const handle of sources.slice(1)) join(x, handle, at, or, joined);
-    for (const step of withUnion[operation]) join(x, sources[0]!, at, step, joined);
+    for (const handle of sources.slice(1)) join(x, handle, at, or, size);
+    for (const step of withUnion[operation]) join(x, sources[0]!, at, step, size);
   }
   return joined;
 }
 
-function keepUnique(x: Execution, sources: readonly number[], at: number, joined: Buffer): void {
-  const [once, repeated] = [viewOf(joined), viewOf(Buffer.alloc(joined.length))];
+function keepUnique(x: Execution, sources: readonly number[], at: number, size: number): void {
+  const [once, repeated] = [viewOf(combinedBits()), viewOf(Buffer.alloc(size))];
   for (const handle of sources) {
-    const { view, from, length } = segmentOf(x, handle, at, joined.length);
+    const { view, from, length } = segmentOf(x, handle, at, size);
     x.work += 2 * Math.ceil((length * 8) / bitsPerStep);
     countOccurrences(once, repeated, view, from, length);
   }
 }
 
-/** Combines the value of record `handle` into the result `joined`. Handle 0 stands for an empty value. */
+/** Combines `size` bytes of the value of record `handle` into the result. Handle 0 stands for an empty value. */
 function join(
   x: Execution,
   handle: number,
   at: number,
   { differing, common }: Operation,
-  joined: Buffer,
+  size: number,
 ): void {
-  const { view, from, length } = segmentOf(x, handle, at, joined.length);
+  const { bytes, from, length } = segmentOf(x, handle, at, size);
   x.work += Math.ceil((length * 8) / bitsPerStep);
-  combineBits(viewOf(joined), view, from, length, differing, common);
-  if (differing === 0) joined.fill(0, length);
+  combineBits(size, bytes, from, length, differing, common);
 }
 
 /** Returns up to `length` stored bytes of a string from offset `at` on; none in a gap. */

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
-import { EngineClient } from "../../../../test/support/engine/harness.ts";
+import { EngineClient, newestClient } from "../../../../test/support/engine/harness.ts";
+import { withLimits } from "../../../../test/support/with-limits.ts";
 import { limitsOf } from "../../replicated-limits.ts";
 
 let c: EngineClient;
@@ -116,15 +117,30 @@ test("BITOP combines values of any length, and deletes the destination if the re
 });
 
 test("BITOP combines long values of different lengths", () => {
+  c = newestClient();
   const bytesOf = (length: number, factor: number): Buffer =>
     Buffer.from(Array.from({ length }, (_, i) => (i * factor) % 251));
   const [a, b] = [bytesOf(50_003, 7), bytesOf(33_001, 13)];
   c.run("MSET", "a", a, "key-b", b);
-  const operators = { AND: (x: number, y: number) => x & y, XOR: (x: number, y: number) => x ^ y };
+  const operators: Record<string, (x: number, y: number) => number> = {
+    AND: (x, y) => x & y,
+    OR: (x, y) => x | y,
+    XOR: (x, y) => x ^ y,
+    ONE: (x, y) => x ^ y,
+    DIFF: (x, y) => x & ~y,
+    DIFF1: (x, y) => y & ~x,
+    ANDOR: (x, y) => x & y,
+  };
   for (const [name, combine] of Object.entries(operators)) {
-    c.run("BITOP", name, "to", "a", "key-b");
-    assert.ok((c.reply("GET", "to") as Buffer).equals(a.map((byte, i) => combine(byte, b[i] ?? 0))), name);
+    const expected = a.map((byte, i) => combine(byte, b[i] ?? 0));
+    for (const spareBitopBytesMax of [a.length - 1, a.length]) {
+      withLimits({ spareBitopBytesMax }, () => c.run("BITOP", name, "to", "a", "key-b"));
+      // A later result must not share memory with this one.
+      c.run("BITOP", "NOT", "other", "key-b");
+      assert.ok((c.reply("GET", "to") as Buffer).equals(expected), name);
+    }
   }
+  assert.ok((c.reply("GET", "other") as Buffer).equals(b.map((byte) => ~byte)));
 });
 
 test("before engine version 8, BITOP reads at most 32 MiB", () => {

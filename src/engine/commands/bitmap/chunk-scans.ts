@@ -66,8 +66,7 @@ function scanSegment(
   { first, last }: BitRange,
   bit: number,
 ): number {
-  const words = new Int32Array(bytes.buffer, bytes.byteOffset, bytes.length >>> 2);
-  return over(bytes, words, from, Math.max(0, first - at * 8), Math.min(last - at * 8, length * 8 - 1), bit);
+  return over(bytes, from, Math.max(0, first - at * 8), Math.min(last - at * 8, length * 8 - 1), bit);
 }
 
 function stepsToScan({ length }: Span): number {
