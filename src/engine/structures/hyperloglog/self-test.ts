@@ -1,6 +1,6 @@
-import { estimateOf } from "./estimate.ts";
 import { indexOf, rankOf, registerAndRankOf, registerCount } from "./registers.ts";
 import { Sketch } from "./sketch.ts";
+import { estimateOf } from "./union.ts";
 
 const elementsMax = 10_000;
 /** The relative standard error of the cardinality estimate. */

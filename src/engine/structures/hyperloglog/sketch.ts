@@ -22,6 +22,7 @@ import {
   shortRunLengths,
   valueRun,
 } from "./sparse.ts";
+import { packUnion } from "./union.ts";
 
 /** Maximum size of a valid sparse HyperLogLog, since each run covers at least one register. */
 const sparseBytesMax: number = headerBytes + 2 * registerCount;
@@ -93,17 +94,11 @@ export class Sketch {
     return true;
   }
 
-  /** Switches to the dense encoding and sets all registers from `ranks`, which has one byte per register. */
-  setAll(ranks: Uint8Array): void {
-    const { bytes } = this;
-    markDense(bytes);
+  /** Switches to the dense encoding and sets all registers to those of the union. */
+  setToUnion(): void {
+    markDense(this.bytes);
     this.length = denseBytes;
-    for (let at = headerBytes, i = 0; i < registerCount; at += 3, i += 4) {
-      const four = ranks[i]! | (ranks[i + 1]! << 6) | (ranks[i + 2]! << 12) | (ranks[i + 3]! << 18);
-      bytes[at] = four;
-      bytes[at + 1] = four >>> 8;
-      bytes[at + 2] = four >>> 16;
-    }
+    packUnion(this.bytes);
   }
 
   #raiseDense(index: number, rank: number): boolean {
