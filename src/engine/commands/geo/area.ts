@@ -25,6 +25,8 @@ interface CircleOrBox {
 }
 
 const earthRadius = 6372797.560856;
+/** `distanceOf` is at least `distanceOfLatitudes`, apart from rounding errors that are far below this. */
+const marginMeters = 1;
 
 /**
  * The great-circle distance between two points in meters (haversine formula). Stored values may depend on its
@@ -51,7 +53,7 @@ export function distanceWithin(area: Area, point: Point): number {
     if (distanceOfLatitudes(point.latitude, center.latitude) > height / 2) return -1;
     const beside = { longitude: center.longitude, latitude: point.latitude };
     if (distanceOf(point, beside) > width / 2) return -1;
-  }
+  } else if (distanceOfLatitudes(point.latitude, center.latitude) > radius + marginMeters) return -1;
   const distance = distanceOf(center, point);
   return radius !== undefined && distance > radius ? -1 : distance;
 }

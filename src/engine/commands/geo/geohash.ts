@@ -118,5 +118,5 @@ function middle(cell: number, limit: number): number {
  * `limit`.
  */
 export function edge(cell: number, steps: number, limit: number): number {
-  return -limit + (cell / 2 ** steps) * (2 * limit);
+  return -limit + (cell / (1 << steps)) * (2 * limit);
 }

@@ -51,6 +51,8 @@ export const geoSearchCommands: EngineCommands = {
 
 const opened = new SortedSet();
 const member = new Span();
+/** The matches of the last finished command, whose buffers the next one reuses. */
+let spare: Matches | undefined;
 
 function search(x: Execution, form: SearchForm): void {
   const { out, command } = x;
@@ -64,7 +66,12 @@ function search(x: Execution, form: SearchForm): void {
   const request = new Search(x, form, opened);
   if (!request.read(form)) return;
   if (opened.count > 0) x.extraWork += stepsPerGeoSearch;
-  runJob(x, new SearchTask(x, (again) => search(again, form), key, request));
+  const found = spare ?? new Matches();
+  spare = undefined;
+  runJob(x, new SearchTask(x, (again) => search(again, form), key, request, found));
+  if (x.slice !== undefined) return;
+  found.clear();
+  spare = found;
 }
 
 /** The job of one geospatial search. */
@@ -82,9 +89,10 @@ class SearchTask implements RetryJob {
   readonly #stepsPerTest: number;
   readonly #zset = new SortedSet();
   readonly #parts: readonly Part[];
-  readonly #found = new Matches();
+  readonly #found: Matches;
 
-  constructor(x: Execution, handler: Handler, key: number, asked: Search) {
+  constructor(x: Execution, handler: Handler, key: number, asked: Search, found: Matches) {
+    this.#found = found;
     this.handler = handler;
     this.firstKey = key;
     this.endKey = key + 1;
@@ -190,6 +198,11 @@ function partsWithin(zset: SortedSet, area: Area): Part[] {
 /** The matching members, with the distance of each from the center in meters. */
 class Matches extends ScoredMembers {
   distances = new Float64Array(64);
+
+  override clear(): void {
+    super.clear();
+    if (this.distances.length > this.scores.length) this.distances = new Float64Array(this.scores.length);
+  }
 
   addPlace(place: Span, score: number, distance: number): void {
     if (this.count === this.distances.length) {

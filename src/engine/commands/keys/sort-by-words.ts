@@ -32,8 +32,11 @@ export function* sortByWords(
  * better than generators.
  */
 function* sort(order: Uint32Array, items: SortKeys, budget: Budget): Steps {
-  const words = new Uint32Array(order.length);
-  const sorting: Sorting = { items, order, words, order2: noWords, words2: noWords };
+  const isShort = order.length <= shortLengthMax;
+  const scratch = isShort ? (spare ?? scratchOf(shortLengthMax)) : scratchOf(order.length);
+  if (isShort) spare = undefined;
+  const sorting: Sorting = { items, order, scratch, words: scratch.words };
+  const { words } = scratch;
   // A stack of ranges whose keys are equal so far. Each takes three numbers: start, end, and the position of
   // the next word to compare.
   const runs = [0, order.length, 0];
@@ -55,6 +58,7 @@ function* sort(order: Uint32Array, items: SortKeys, budget: Budget): Steps {
     if (!isAscending(words, from, to)) yield* sortRun(sorting, from, to, budget);
     pushEqualRuns(sorting, from, to, position, runs);
   }
+  if (isShort) spare = scratch;
 }
 
 interface Sorting {
@@ -62,10 +66,25 @@ interface Sorting {
   readonly order: Uint32Array;
   /** The current word of each item in `order`, at the same position. */
   readonly words: Uint32Array;
-  /** Scratch arrays for one pass of the radix sort. */
+  readonly scratch: Scratch;
+}
+
+/** The working memory of a sort. */
+interface Scratch {
+  readonly words: Uint32Array;
+  /** The targets of one pass of the radix sort, which grow as needed. */
   order2: Uint32Array;
   words2: Uint32Array;
+  bucketOffsets: Uint32Array;
 }
+
+function scratchOf(length: number): Scratch {
+  return { words: new Uint32Array(length), order2: noWords, words2: noWords, bucketOffsets: noWords };
+}
+
+/** Allocating the arrays would take as long as a sort of up to this many items, so such sorts reuse `spare`. */
+const shortLengthMax = 1_024;
+let spare: Scratch | undefined;
 
 function readWords({ items, order, words }: Sorting, from: number, to: number, position: number): void {
   for (let i = from; i < to; i++) words[i] = items.wordAt(order[i]!, position);
@@ -116,15 +135,16 @@ function pushEqualRuns(sorting: Sorting, from: number, to: number, position: num
  * the same in all words are skipped.
  */
 function* sortRun(sorting: Sorting, from: number, to: number, budget: Budget): Steps {
-  const { order, words } = sorting;
+  const { order, words, scratch } = sorting;
   const length = to - from;
-  if (sorting.order2.length < length) {
-    sorting.order2 = new Uint32Array(length);
-    sorting.words2 = new Uint32Array(length);
+  if (scratch.order2.length < length) {
+    scratch.order2 = new Uint32Array(length);
+    scratch.words2 = new Uint32Array(length);
   }
   const differing = differingBits(words, from, to);
   const bits = length < 4_096 ? 8 : 11;
-  const bucketOffsets = new Uint32Array(1 << bits);
+  if (scratch.bucketOffsets.length !== 1 << bits) scratch.bucketOffsets = new Uint32Array(1 << bits);
+  const { bucketOffsets } = scratch;
   for (let shift = 0; shift < 32; shift += bits) {
     if (((differing >>> shift) & (bucketOffsets.length - 1)) === 0) continue;
     if (budget.spend(bucketOffsets.length * stepsPerRadixBucket)) yield;
@@ -135,8 +155,8 @@ function* sortRun(sorting: Sorting, from: number, to: number, budget: Budget): S
       start += count;
       if (budget.spend(count * stepsPerRadixMove)) yield;
     }
-    words.set(sorting.words2.subarray(0, length), from);
-    order.set(sorting.order2.subarray(0, length), from);
+    words.set(scratch.words2.subarray(0, length), from);
+    order.set(scratch.order2.subarray(0, length), from);
   }
 }
 
@@ -174,7 +194,8 @@ function moveToBuckets(
   shift: number,
   offsets: Uint32Array,
 ): void {
-  const { order, words, order2, words2 } = sorting;
+  const { order, words } = sorting;
+  const { order2, words2 } = sorting.scratch;
   const mask = offsets.length - 1;
   for (let i = from; i < to; i++) {
     const word = words[i]!;

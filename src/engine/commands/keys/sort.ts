@@ -61,8 +61,16 @@ function sort(x: Execution): void {
   // it. So sort it lexicographically.
   if (kind === kinds.set && options.isUnsorted && (options.store > 0 || x.out === callWriter))
     Object.assign(options, { isUnsorted: false, isAlpha: true, by: undefined });
-  runJob(x, new SortTask(x, kind, handle, options));
+  const found = spare ?? new GatheredMembers();
+  spare = undefined;
+  runJob(x, new SortTask(x, kind, handle, options, found));
+  if (x.slice !== undefined) return;
+  found.clear();
+  spare = found;
 }
+
+/** The elements of the last finished command, whose buffers the next one reuses. */
+let spare: GatheredMembers | undefined;
 
 function readsKeys({ by, gets }: SortOptions): boolean {
   return by?.readsKeys === true || gets.readsKeys;
@@ -82,7 +90,7 @@ class SortTask implements RetryJob {
   readonly #count: number;
   readonly #collection: Elements;
   readonly #options: SortOptions;
-  readonly #found = new GatheredMembers();
+  readonly #found: GatheredMembers;
   /**
    * The sort key of each element with ALPHA; the same object as `#found` if the elements are their own keys.
    * Without ALPHA, the numeric sort keys are in `#scores`.
@@ -92,7 +100,8 @@ class SortTask implements RetryJob {
   /** Bytes of the values that BY has read. */
   #patternBytes = 0;
 
-  constructor(x: Execution, kind: 1 | 2 | 4, handle: number, options: SortOptions) {
+  constructor(x: Execution, kind: 1 | 2 | 4, handle: number, options: SortOptions, found: GatheredMembers) {
+    this.#found = found;
     this.#collection = new Elements(kind);
     this.#collection.openRecord(x.keyspace, handle);
     this.#count = this.#collection.count;
@@ -108,7 +117,8 @@ class SortTask implements RetryJob {
     }
     this.work = stepsOfPatterns(x, this.#collection, options);
     this.#options = options;
-    this.#weights = options.by === undefined && options.store > 0 ? this.#found : new GatheredMembers();
+    const hasWeights = options.isAlpha && (options.by !== undefined || options.store === 0);
+    this.#weights = hasWeights ? new GatheredMembers() : found;
     this.#scores = new Float64Array(options.isAlpha || options.isUnsorted ? 0 : this.#count);
   }
 
