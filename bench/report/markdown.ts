@@ -1,7 +1,7 @@
 import { compare } from "../comparison.ts";
 import { format } from "../format.ts";
 import type { Figure, Results, RowResult } from "../results.ts";
-import { selections } from "./published.ts";
+import { selectionsOf } from "./published.ts";
 import { disturbanceSentence } from "./sentences.ts";
 
 /** The metrics whose ratios follow that of a throughput in its line. A table of the manual may omit the last ones. */
@@ -12,7 +12,7 @@ const manualColumns = [...columns, "CPU of the busiest member"];
 export function updateTables(manual: string, { rows }: Results): string {
   const table = /^(### (.+)\n(\|.+)\n\|.+\n)((?:\|.+\n)*)/gm;
   return manual.replace(table, (text, start: string, title: string, head: string, body: string) => {
-    const lines = selections[title]?.map(([name, metric, label, peerName]) => {
+    const lines = selectionsOf(title, rows)?.map(([name, metric, label, peerName]) => {
       const workload = `${label} (\`${name.replace(/-valkey$/, "")}\``;
       const row = rows.find((each) => each.name === name);
       const figure = row?.figures.find((each) => each.name === metric);

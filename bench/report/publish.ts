@@ -4,12 +4,13 @@ import { UsageError } from "../options.ts";
 import type { Results } from "../results.ts";
 import { updateHeadline } from "./headline.ts";
 import { updateTables } from "./markdown.ts";
-import { ratioChart } from "./ratio-chart.ts";
+import { commandsOf } from "./published.ts";
+import { commandsChart, ratioChart } from "./ratio-chart.ts";
 
 const root = join(import.meta.dirname, "../../..");
 const folder = join(root, "docs/reference");
 
-/** Writes the measured rows to the README and the manual, and draws the manual's chart again. */
+/** Writes the measured rows to the README and the manual, and draws the manual's charts again. */
 export function publish(results: Results): void {
   if (results.isQuick || results.hasCustomServers)
     throw new UsageError(
@@ -22,6 +23,8 @@ export function publish(results: Results): void {
   update(join(root, "docs/operations/production.md"), (text) => updateTables(text, results));
   const manual = update(join(folder, "benchmarks.md"), (text) => updateTables(text, results));
   writeFileSync(join(folder, "benchmarks.svg"), ratioChart(manual));
+  const commands = commandsOf(results.rows);
+  if (commands !== undefined) writeFileSync(join(folder, "benchmarks-commands.svg"), commandsChart(commands));
 }
 
 /** Rewrites a file, and returns its new text. */

@@ -1,3 +1,6 @@
+import { comparisonsOf } from "../comparison.ts";
+import type { RowResult } from "../results.ts";
+
 export type Selection = readonly [row: string, metric: string, label: string, peerName: string];
 
 const cacheLines = [2_000, 8_000].flatMap((rate) =>
@@ -12,6 +15,32 @@ const cacheLines = [2_000, 8_000].flatMap((rate) =>
     ];
   }),
 );
+
+/** The metric of the row `commands` that requires all its workloads. */
+export const meanName = "geometric mean";
+const worstCount = 10;
+
+/** Returns the results of the row `commands`, if all its workloads were measured. */
+export function commandsOf(rows: readonly RowResult[]): RowResult | undefined {
+  return rows.find(
+    ({ name, figures }) => name === "commands" && figures.some((each) => each.name === meanName),
+  );
+}
+
+/** Returns the lines of one of the manual's tables, or undefined if the table must stay as it is. */
+export function selectionsOf(title: string, rows: readonly RowResult[]): readonly Selection[] | undefined {
+  if (title !== "Everyday commands") return selections[title];
+  const row = commandsOf(rows);
+  if (row === undefined) return undefined;
+  const worst = comparisonsOf([row])
+    .filter(({ figure }) => figure.name !== meanName)
+    .sort((a, b) => b.ratio!.median - a.ratio!.median)
+    .slice(0, worstCount);
+  return [
+    ...selections[title]!,
+    ...worst.map(({ figure: { name } }): Selection => [row.name, name, name, "Redis"]),
+  ];
+}
 
 /** The metrics that the manual shows, by table. */
 export const selections: Readonly<Record<string, readonly Selection[]>> = {
@@ -78,6 +107,7 @@ export const selections: Readonly<Record<string, readonly Selection[]>> = {
     ["same-guarantee", "warm c50 throughput", "SET", "replicated Redis"],
     ["same-guarantee", "cold c50 throughput", "SET, just after startup", "replicated Redis"],
     ["quorum-p16", "c50 P16 throughput", "SET, pipelined", "durable Redis"],
+    ["quorum-100kb", "c10 P4 throughput", "SET of 100 KB", "durable Redis"],
     ["jobs", "jobs throughput", "BullMQ jobs", "durable Redis"],
     ["jobs", "consume, BullMQ throughput", "Jobs of KvClient", "BullMQ on kvorum"],
     ["quorum", "c50 throughput", "SET", "etcd"],
@@ -130,6 +160,7 @@ export const selections: Readonly<Record<string, readonly Selection[]>> = {
       "durable Redis",
     ],
   ],
+  "Everyday commands": [["commands", meanName, "Geometric mean of all operations", "Redis"]],
   "CPU for a cache": cacheLines,
   Resources: [
     ["memory-per-key", "10 M keys", "Memory, 10 million keys", "Redis"],

@@ -7,7 +7,7 @@ import { metricLines, updateTables } from "./markdown.ts";
 import { page } from "./page.ts";
 import { publish } from "./publish.ts";
 import { selections } from "./published.ts";
-import { ratioChart } from "./ratio-chart.ts";
+import { commandsChart, ratioChart } from "./ratio-chart.ts";
 import { table, warnings } from "./terminal.ts";
 
 const row: RowResult = {
@@ -132,6 +132,24 @@ test("the manual's chart draws a ratio below 1 to the left of the peer", () => {
   const [, x, width] = /<rect x="(\d+)" y="\d+" width="(\d+)"/.exec(svg)!.map(Number);
   assert.ok(width! > 0);
   assert.equal(x! + width!, peerX);
+});
+
+test("the manual shows the mean and the ten worst everyday commands, and its chart all of them", () => {
+  const figureOf = (name: string, ratio: number) =>
+    ({ name, unit: "µs/op", better: "lower", ours: [ratio], peer: [1] }) as const;
+  const ratios = [3, 12, 0.5, 7, 9, 4, 11, 5, 2, 8, 10, 6];
+  const figures = ratios.map((ratio) => figureOf(`op${ratio}`, ratio));
+  const before = "### Everyday commands\n| Workload | kvorum | Peer | Ratio |\n| --- |\n| old |\n";
+  const partial = { ...row, name: "commands", figures };
+  assert.equal(updateTables(before, { ...results, rows: [partial] }), before);
+
+  const whole = { ...partial, figures: [figureOf("geometric mean", 5.5), ...figures] };
+  const labels = updateTables(before, { ...results, rows: [whole] }).match(/(?<=^\| ).+(?= \(`)/gm);
+  const worst = [12, 11, 10, 9, 8, 7, 6, 5, 4, 3].map((ratio) => `op${ratio}`);
+  assert.deepEqual(labels, ["Geometric mean of all operations", ...worst]);
+  const svg = commandsChart(whole);
+  assert.deepEqual(svg.match(/op[\d.]+/g), [...worst, "op2", "op0.5"]);
+  assert.deepEqual(svg.match(/#e8a15c|#5aa9e6/g)!.slice(-2), ["#e8a15c", "#5aa9e6"]);
 });
 
 test("a write that was lost in any run causes a warning", () => {

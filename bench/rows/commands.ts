@@ -3,6 +3,7 @@ import { connections, times } from "../load/everyday/workload.ts";
 import { workloads } from "../load/everyday/workloads.ts";
 import { warmUp } from "../load/warm-up.ts";
 import { pick } from "../pairs.ts";
+import { meanName } from "../report/published.ts";
 import type { Figure, Findings } from "../results.ts";
 import type { Bench, Row } from "../row.ts";
 import { geometricMean } from "../statistics.ts";
@@ -12,8 +13,6 @@ const runMs = 120;
 const pairsFactor = 3;
 /** The workloads share most of their code, so a shorter plateau than in other rows ends the warm-up of each. */
 const plateauMs = 2_000;
-
-export const meanName = "geometric mean";
 
 export const commands: Row = {
   name: "commands",
