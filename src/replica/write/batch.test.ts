@@ -79,3 +79,22 @@ test("a batch allows only the transitions of its two states", () => {
   batch!.endApplying("applied");
   assert.throws(() => batch!.beginApplying(2), /applied once/);
 });
+
+/** Returns the sizes of the buffers that hold `count` payloads, each with ten values of `valueBytes`. */
+function bufferSizes(slab: Slab, count: number, valueBytes: number): number[] {
+  const args = encodeArguments([Buffer.from("SET"), Buffer.from("key"), Buffer.alloc(valueBytes)]);
+  const buffers = Array.from({ length: count }, () => {
+    const batch = new Batch(slab);
+    for (let i = 0; i < 10; i++) batch.addWrite(args, 0, noOrigin);
+    batch.seal();
+    return batch.payload.buffer;
+  });
+  return [...new Set(buffers)].map(({ byteLength }) => byteLength);
+}
+
+test("large payloads share a buffer, as far as the limit allows", () => {
+  const mib = 2 ** 20;
+  assert.deepEqual(bufferSizes(new Slab(), 11, 10_000), [mib, mib]);
+  assert.deepEqual(bufferSizes(new Slab(), 7, 110_000), [8 * mib]);
+  assert.deepEqual(bufferSizes(new Slab(3 * mib), 3, 110_000), [4 * mib]);
+});
