@@ -57,6 +57,7 @@ export const poolLimits: Limits = {
   logReadBytes: 262_144,
   logStagingBytes: 262_144,
   logZeroBytes: 262_144,
+  bulkBlockBytes: 1_048_576,
   inputSpareBytes: 65_536,
   outputSpareBytes: 65_536,
   etcdSpareBytesMax: 65_536,

@@ -49,9 +49,10 @@ export const commandLimits = {
   /**
    * Maximum size of the blocks of memory that hold a large write while it is queued, logged and replicated.
    * Large blocks mean fewer full garbage collections: V8 starts one after an allocation that brings the new
-   * buffers to about 8 MiB. With small buffers, they would cost more than all copying of the write.
+   * buffers to about 8 MiB. glibc reuses the memory of blocks of this size. It returns much larger ones to the
+   * system, so that each of their pages causes a page fault.
    */
-  bulkBlockBytes: 33_554_432, // 32 MiB
+  bulkBlockBytes: 8_388_608, // 8 MiB
   /**
    * Maximum number of in-flight parts of one split write. Pipelining them means that the next part is ready
    * when the disk has written the previous one.
