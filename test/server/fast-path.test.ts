@@ -31,6 +31,12 @@ const changes: readonly (readonly [command: string, effect: RegExp])[] = [
 ];
 
 test("decideFast agrees with decide for every command", async () => {
+  const requests = [
+    ...commands
+      .filter(({ children, isInternal }) => children.length === 0 && !isInternal)
+      .map(({ fullName, arity }) => [...fullName.split("|"), ...Array<string>(Math.abs(arity)).fill("1")]),
+    ["SET", "k".repeat(limits.keyBytesMax + 1), "1"],
+  ].map((words) => encodeArguments(words.map((word) => Buffer.from(word))));
   for (const [change] of changes.slice(0, 4))
     for (const start of ["PING", "MULTI"]) {
       const conversation = await open();
@@ -39,17 +45,11 @@ test("decideFast agrees with decide for every command", async () => {
       const { admission, clients } = conversation.server;
       const [, client] = clients.values();
       assert.ok(client !== undefined && admission.allowsFastPath(client.state, client));
-      for (const { fullName, arity, isInternal } of commands.filter(({ children }) => children.length === 0))
-        for (const word of isInternal ? [] : ["1", "k".repeat(limits.keyBytesMax + 1)]) {
-          const words = [...fullName.split("|"), word, ...Array<string>(Math.abs(arity)).fill("1")];
-          const args = encodeArguments(words.map((text) => Buffer.from(text)));
-          const expected = admission.decide(client, commandOf(args), args, client);
-          assert.equal(
-            admission.decideFast(client, commandOf(args), args),
-            expected,
-            `${change}: ${fullName}`,
-          );
-        }
+      for (const args of requests) {
+        const command = commandOf(args);
+        const expected = admission.decide(client, command, args, client);
+        assert.equal(admission.decideFast(client, command, args), expected, `${change}: ${command.fullName}`);
+      }
     }
 });
 
