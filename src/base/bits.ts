@@ -26,41 +26,56 @@ export function countBits(bytes: Buffer, start: number, first: number, last: num
 
 /**
  * Finds the first bit equal to `bit` between bits `first` and `last` of the value at byte `start`. Returns -1
- * if there is none.
+ * if there is none. `words` is an aligned 32-bit view of the same memory as `bytes`.
  */
-export function findBit(bytes: Buffer, start: number, first: number, last: number, bit: number): number {
+export function findBit(
+  bytes: Buffer,
+  start: number,
+  first: number,
+  last: number,
+  bit: number,
+  words: Int32Array,
+): number {
   // Invert all bits to turn the search for a 0 into a search for a 1.
-  const inversion = bit === 1 ? 0 : 0xff;
+  const inversion = bit === 1 ? 0 : -1;
   const end = start + (last >>> 3) + 1;
   let at = start + (first >>> 3);
   let found = (bytes[at]! ^ inversion) & (0xff >>> (first & 7));
   if (found === 0) {
-    at = skip(bytes, at + 1, end, inversion);
+    at = skip(bytes, words, at + 1, end, inversion);
     if (at === end) return -1;
-    found = bytes[at]! ^ inversion;
+    found = (bytes[at]! ^ inversion) & 0xff;
   }
   const position = (at - start) * 8 + Math.clz32(found) - 24;
   return position <= last ? position : -1;
 }
 
-/** Returns the offset of the first byte in [from, to) that is not `byte`, or `to` if there is none. */
-function skip(bytes: Buffer, from: number, to: number, byte: number): number {
-  let at = from;
-  for (const end = Math.min(to, from + scannedBytes); at < end; at++) if (bytes[at] !== byte) return at;
-  // The byte before `at` is `byte`. A block therefore has no other if it equals the block that starts one byte earlier.
-  for (let size = comparedBytes; Math.min(size, to - at) >= scannedBytes; ) {
-    const end = Math.min(at + size, to);
-    if (bytes.compare(bytes, at - 1, end - 1, at, end) === 0) at = end;
-    else size = (end - at) >>> 1;
-  }
-  while (at < to && bytes[at] === byte) at++;
-  return at;
+/** Like `skipWords`, but faster for a long run of equal bytes. */
+function skip(bytes: Buffer, words: Int32Array, from: number, to: number, skipped: number): number {
+  let at = skipWords(bytes, words, from, Math.min(to, from + comparedBytes), skipped);
+  if (at < from + comparedBytes) return at;
+  // The byte before `at` was skipped. A block therefore has no other if it equals the block that starts one byte earlier.
+  for (let end = at + comparedBytes; end <= to; at = end, end += comparedBytes)
+    if (bytes.compare(bytes, at - 1, end - 1, at, end) !== 0) break;
+  return skipWords(bytes, words, at, to, skipped);
 }
 
-/** A loop over this many bytes takes about as long as calling the native comparison. */
-const scannedBytes = 64;
-/** The size of the blocks that `skip` compares until one differs. */
-const comparedBytes = 16_384;
+/** The size of the blocks that `skip` compares natively. For fewer bytes, the call would cost about as much as it saves. */
+const comparedBytes = 4_096;
+
+/**
+ * Returns the offset of the first byte that differs from `skipped` (a byte repeated four times), or `to` if
+ * there is none.
+ */
+function skipWords(bytes: Uint8Array, words: Int32Array, from: number, to: number, skipped: number): number {
+  const byte = skipped & 0xff;
+  let at = from;
+  for (; at < to && (at & 3) !== 0; at++) if (bytes[at] !== byte) return at;
+  let word = at >>> 2;
+  for (const end = to >>> 2; word < end && words[word] === skipped; ) word++;
+  for (at = Math.max(at, word << 2); at < to; at++) if (bytes[at] !== byte) return at;
+  return to;
+}
 
 /** Returns the shared buffer in which `combineBits` builds a result of up to `windowBytes`, starting at offset 0. */
 export function combinedBits(): Buffer {

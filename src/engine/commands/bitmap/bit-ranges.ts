@@ -3,7 +3,7 @@ import type { Int64 } from "../../../base/int64.ts";
 import { bitsPerStep } from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
-import { bytesOf, valueStart } from "../../storage/memory/record.ts";
+import { bytesOf, valueStart, wordsOf } from "../../storage/memory/record.ts";
 import { isChunked, stringLength } from "../../storage/trees/head.ts";
 import { readInteger } from "../shared/arguments.ts";
 import { syntaxError } from "../shared/errors.ts";
@@ -156,7 +156,14 @@ function scanBits(
   bit: number,
 ): number {
   const { arena } = x.keyspace;
-  const result = over(bytesOf(arena, handle), valueStart(arena, handle), first, last, bit);
+  const result = over(
+    bytesOf(arena, handle),
+    valueStart(arena, handle),
+    first,
+    last,
+    bit,
+    wordsOf(arena, handle),
+  );
   const endsEarly = over === findBit && result >= 0 && x.state.rules.accurateScriptCosts;
   const steps = Math.ceil(((endsEarly ? result : last) - first) / bitsPerStep);
   x.work += steps;

@@ -66,7 +66,8 @@ function scanSegment(
   { first, last }: BitRange,
   bit: number,
 ): number {
-  return over(bytes, from, Math.max(0, first - at * 8), Math.min(last - at * 8, length * 8 - 1), bit);
+  const words = new Int32Array(bytes.buffer, bytes.byteOffset, bytes.length >>> 2);
+  return over(bytes, from, Math.max(0, first - at * 8), Math.min(last - at * 8, length * 8 - 1), bit, words);
 }
 
 function stepsToScan({ length }: Span): number {
