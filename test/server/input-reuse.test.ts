@@ -1,7 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { noteAllocation } from "../../src/base/memory/allocations.ts";
+import { Engine } from "../../src/engine/engine.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
+import { MemoryReplica } from "../../src/replica/memory.ts";
+import { newPagePool } from "../support/engine/page-pool.ts";
 import { Conversation, local, openDurably } from "../support/server/conversation.ts";
+import { makeServer, sharedProcess } from "../support/server/make-server.ts";
+import { NetTwin } from "../support/server/net-twin.ts";
+import { TurnClock } from "../support/server/turn-clock.ts";
 import { lowerLimits } from "../support/with-limits.ts";
 
 // Test servers overwrite an input buffer when it returns to the pool, so a remaining reference changes a reply.
@@ -71,4 +78,38 @@ test("requests of all clients share the spare buffers, which are released within
   assert.equal(inputPool.spareBytes, 131_072);
   conversation.take({ passesMs: 1_000 });
   assert.equal(inputPool.spareBytes, 0);
+});
+
+test("the spare buffers are released before a garbage collection near the container's limit", async () => {
+  const memoryBytes = 2 ** 29;
+  let usedBytes = 0;
+  const sparesAtCollection: number[] = [];
+  const heap = {
+    allocatedBytes: () => usedBytes,
+    collect: () => void sparesAtCollection.push(server.inputPool.spareBytes),
+  };
+  const process = {
+    ...sharedProcess,
+    memoryBytes,
+    systemBytes: 2 ** 40,
+    heap,
+    residentBytes: () => usedBytes,
+  };
+  const clock = new TurnClock();
+  const server = makeServer(
+    {
+      replica: new MemoryReplica(new Engine([1, 2], newPagePool()), clock),
+      clock,
+      net: new NetTwin(),
+      process,
+    },
+    {},
+  );
+  server.inputPool.give(server.inputPool.take(1));
+  noteAllocation(2 ** 22);
+  assert.equal(server.inputPool.spareBytes, 2_048);
+  usedBytes = memoryBytes;
+  noteAllocation(2 ** 22);
+  await server.close();
+  assert.deepEqual(sparesAtCollection, [0]);
 });

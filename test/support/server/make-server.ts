@@ -31,7 +31,7 @@ const usualSettings: ServerSettings = {
  * The host process without event loop monitoring and forced garbage collections, since test servers share their
  * event loop and memory with each other and with the tests.
  */
-const sharedProcess: HostProcess = {
+export const sharedProcess: HostProcess = {
   ...systemProcess,
   heap: undefined,
   watchLoop: () => ({ delayMsMax: 0, recentDelayMsMax: 0, reset() {}, stop() {} }),
@@ -42,19 +42,19 @@ let servers = 0;
 
 /** Creates a server from the given parts and settings, with defaults for the rest. */
 export function makeServer(
-  parts: Pick<ServerParts, "replica" | "clock" | "net"> & Partial<Pick<ServerParts, "relay">>,
+  parts: Pick<ServerParts, "replica" | "clock" | "net"> & Partial<Pick<ServerParts, "relay" | "process">>,
   changes: Partial<ServerSettings>,
 ): Server {
   const server: Server = new Server(
     {
       relay: undefined,
+      process: sharedProcess,
       ...parts,
       logger: silentLogger,
       nodeId: "n1",
       clusterId: () => "",
       writeQuorum: 0,
       runId: String(++servers).padStart(40, "0"),
-      process: sharedProcess,
       requestShutdown: () => void server.close(),
     },
     { ...usualSettings, ...changes },
