@@ -11,6 +11,12 @@ const hashWorkloads: readonly Workload[] = [
   { name: "HGETALL of 10 fields", setup: hashes, operation: (i) => [["HGETALL", hash(i)]] },
   { name: "HSET of 1 field", setup: hashes, operation: (i) => [["HSET", hash(i), field(i), text(i, 20)]] },
   { name: "HSET of 10 fields", operation: (i) => [["HSET", hash(i), ...fields(i)]] },
+  {
+    name: "DUMP of 100 fields",
+    setup: () => [["HSET", "profile", ...times(100, (i) => [`field${i}`, text(i, 20)]).flat()]],
+    operation: () => [["DUMP", "profile"]],
+    ...heavy,
+  },
   { name: "HINCRBY", setup: hashes, operation: (i) => [["HINCRBY", hash(i), "views", 1]] },
   { name: "HEXPIRE", setup: hashes, operation: (i) => [["HEXPIRE", hash(i), 3_600, "FIELDS", 1, field(i)]] },
 ];
@@ -87,6 +93,19 @@ const setWorkloads: readonly Workload[] = [
   { name: "SMEMBERS of 200", setup: strings, operation: () => [["SMEMBERS", "a"]], ...heavy },
   { name: "SINTER of 400 integers", setup: integers, operation: () => [["SINTER", "a", "b"]], ...heavy },
   { name: "SINTER of 200 strings", setup: strings, operation: () => [["SINTER", "a", "b"]], ...heavy },
+  {
+    name: "SINTER of 1000 integers",
+    setup: overlapping(1_000, id),
+    operation: () => [["SINTER", "a", "b"]],
+    ...heavy,
+  },
+  { name: "SSCAN of 100", setup: online, operation: () => [["SSCAN", "online", 0, "COUNT", 100]], ...heavy },
+  {
+    name: "SUNIONSTORE of 100 integers",
+    setup: overlapping(100, id),
+    operation: () => [["SUNIONSTORE", "c", "a", "b"]],
+    ...heavy,
+  },
   { name: "SDIFF of 200 strings", setup: strings, operation: () => [["SDIFF", "a", "b"]], ...heavy },
   {
     name: "SUNIONSTORE of 200 strings",
@@ -100,10 +119,10 @@ const player = (i: number): string => `player:${i % 9_001}`;
 const board = (): Words[] => [
   ["ZADD", "board", ...times(9_001, (i) => [scatter(i, 100_000), player(i)]).flat()],
 ];
-const timeline = (name: string, first: number): Words => [
+const timeline = (name: string, first: number, count: number = 100): Words => [
   "ZADD",
   name,
-  ...times(100, (i) => [epochMs + 977 * i, `post:${first + i}`]).flat(),
+  ...times(count, (i) => [epochMs + 977 * i, `post:${first + i}`]).flat(),
 ];
 
 const sortedSetWorkloads: readonly Workload[] = [
@@ -136,6 +155,12 @@ const sortedSetWorkloads: readonly Workload[] = [
       ["ZADD", "board", -i, `job:${i}`],
       ["ZPOPMIN", "board"],
     ],
+  },
+  {
+    name: "ZINTERSTORE of 1000 members",
+    setup: () => [timeline("a", 0, 1_000), timeline("b", 500, 1_000)],
+    operation: () => [["ZINTERSTORE", "c", 2, "a", "b"]],
+    ...heavy,
   },
   {
     name: "ZUNIONSTORE of 100 members",

@@ -54,6 +54,12 @@ export const stringWorkloads: readonly Workload[] = [
   { name: "INCR", operation: (i) => [["INCR", `hits:${i}`]] },
   { name: "INCRBYFLOAT", operation: (i) => [["INCRBYFLOAT", `balance:${i}`, "19.99"]] },
   { name: "GETRANGE", setup: small, operation: (i) => [["GETRANGE", key(i), 10, 49]] },
+  {
+    name: "COPY of 100 KB",
+    setup: values(1, 100_000),
+    operation: () => [["COPY", key(0), "copy", "REPLACE"]],
+    ...heavy,
+  },
   { name: "EXISTS", setup: small, operation: (i) => [["EXISTS", key(2 * i)]] },
   { name: "EXPIRE", setup: small, operation: (i) => [["EXPIRE", key(i), 3_600]] },
   {
@@ -97,5 +103,11 @@ export const stringWorkloads: readonly Workload[] = [
   { name: "PFADD", setup: visitors, operation: (i) => [["PFADD", days[i % 7]!, `guest:${i}`]] },
   { name: "PFCOUNT of 1 key", setup: visitors, operation: (i) => [["PFCOUNT", days[i % 7]!]], ...heavy },
   { name: "PFCOUNT of 7 keys", setup: visitors, operation: () => [["PFCOUNT", ...days]], ...heavy },
+  {
+    name: "PFCOUNT of a sparse key",
+    setup: () => [["PFADD", "readers", ...times(1_000, (i) => `user:${i}`)]],
+    operation: () => [["PFCOUNT", "readers"]],
+    ...heavy,
+  },
   { name: "PFMERGE of 7 keys", setup: visitors, operation: () => [["PFMERGE", "week", ...days]], ...heavy },
 ];
