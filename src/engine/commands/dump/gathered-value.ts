@@ -53,7 +53,7 @@ export class GatheredValue implements ValueSink {
    */
   store(budget: Budget, deadline: number): Steps {
     const [x, elements] = [this.#x, this.#elements];
-    if (this.#kind === "set") return storeSet(x, 1, elements, budget, deadline);
+    if (this.#kind === "set") return storeSet(x, 1, elements, budget, deadline, false);
     if (this.#kind === "zset") return storeSortedSet(x, 1, elements, budget, deadline);
     if (this.#kind === "hash") return storeHash(x, 1, elements, this.#values, budget, deadline);
     return storeList(x, 1, elements.count, (index, into) => elements.read(index, into), budget, deadline);

@@ -26,7 +26,8 @@ export function* storeSet(
   key: number,
   members: GatheredMembers,
   budget: Budget,
-  deadline: number = 0,
+  deadline: number,
+  areDistinct: boolean,
 ): Steps {
   const { count } = members;
   if (isLargeResult(count, members.bytes)) {
@@ -34,7 +35,9 @@ export function* storeSet(
     made.put(x, key, encodings.set, deadline);
   } else if (openNewOrDelete(x, key, set, count, deadline)) {
     set.elements.expect(members.bytes + count);
-    for (let i = 0; i < count; i++) set.add(members.read(i, member));
+    for (let i = 0; i < count; i++)
+      if (areDistinct) set.addAbsent(members.read(i, member));
+      else set.add(members.read(i, member));
   }
 }
 
