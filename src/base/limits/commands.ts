@@ -49,8 +49,8 @@ export const commandLimits = {
   /**
    * Maximum size of the blocks of memory that hold a large write while it is queued, logged and replicated.
    * Large blocks mean fewer full garbage collections: V8 starts one after an allocation that brings the new
-   * buffers to about 8 MiB. glibc reuses the memory of blocks of this size. It returns much larger ones to the
-   * system, so that each of their pages causes a page fault.
+   * buffers to about 8 MiB. Outside a container, glibc reuses the memory of blocks of this size. It returns much
+   * larger ones to the system, so that each of their pages causes a page fault.
    */
   bulkBlockBytes: 8_388_608, // 8 MiB
   /**

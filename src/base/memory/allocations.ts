@@ -35,6 +35,11 @@ export function allocateBuffer(bytes: number): Buffer {
   return Buffer.allocUnsafeSlow(bytes);
 }
 
+/** Returns the size up to which `allocateBuffer` may reuse freed memory, whose pages cause no page faults. */
+export function reusedBytesMax(): number {
+  return allocations.allocateReleasable ? releasableBytesMin - 1 : Number.POSITIVE_INFINITY;
+}
+
 /** The size of a block of Node.js' buffer pool. A pooled buffer keeps its whole block in memory. */
 export const pooledBytes = 8_192;
 

@@ -3,16 +3,14 @@ import { test } from "node:test";
 import { BufferPool } from "./buffer-pool.ts";
 
 test("sizes are rounded up to a power of two, and reused, up to the largest size class", () => {
-  for (const [bufferBytesMax, bytes, length, isReused] of [
-    [8_192, 1, 2_048, true],
-    [8_192, 2_049, 4_096, true],
-    [8_192, 8_192, 8_192, true],
-    [8_192, 8_193, 8_193, false],
-    [8_191, 4_096, 4_096, true],
-    [8_191, 4_097, 4_097, false],
-    [2_047, 1, 1, false],
+  for (const [bytes, length, isReused] of [
+    [1, 2_048, true],
+    [2_048, 2_048, true],
+    [2_049, 4_096, true],
+    [262_144, 262_144, true],
+    [262_145, 262_145, false],
   ] as const) {
-    const pool = new BufferPool(1e6, bufferBytesMax);
+    const pool = new BufferPool(1e6);
     const taken = pool.take(bytes);
     pool.give(taken);
     assert.deepEqual([taken.buffer.length, pool.take(bytes) === taken], [length, isReused]);

@@ -13,6 +13,11 @@ function allocate(size: number): PooledBuffer {
 
 /** The usual size of a reply buffer in Redis. INFO counts larger ones as expansions. */
 const largeBytes = 16_384;
+/**
+ * A larger buffer has its exact size and is not reused, because rounding it up would waste much of a client's memory.
+ * Replies are flushed at 128 KiB, although the last one may exceed that.
+ */
+const pooledBytesMax = 262_144;
 
 /**
  * Spare buffers in power-of-two size classes, shared by all connections of a server. Reusing them avoids the
@@ -22,17 +27,12 @@ export class BufferPool {
   /** The number of buffers above `largeBytes` that were taken, and that were returned. */
   largeTaken = 0;
   largeReturned = 0;
-  readonly #spares: readonly PooledBuffer[][];
+  readonly #spares: readonly PooledBuffer[][] = Array.from({ length: sizeFor(pooledBytesMax) + 1 }, () => []);
   readonly #spareBytesMax: number;
   #spareBytes = 0;
 
-  /**
-   * A buffer above `bufferBytesMax` has its exact size and is not reused. The default suits replies, which are
-   * flushed at 128 KiB, although the last one may exceed that.
-   */
-  constructor(spareBytesMax: number, bufferBytesMax: number = 262_144) {
+  constructor(spareBytesMax: number) {
     this.#spareBytesMax = spareBytesMax;
-    this.#spares = Array.from({ length: sizeFor(bufferBytesMax + 1) }, () => []);
   }
 
   /** The total size of the spare buffers. */

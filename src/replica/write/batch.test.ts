@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { allocations, releasableBytesMin } from "../../base/memory/allocations.ts";
 import { BatchReader, writeBatchTime } from "../../engine/executor/batch.ts";
 import { encodeArguments } from "../../engine/executor/transaction.ts";
 import { noOrigin } from "../execute.ts";
@@ -97,4 +98,11 @@ test("large payloads share a buffer, as far as the limit allows", () => {
   assert.deepEqual(bufferSizes(new Slab(), 11, 10_000), [mib, mib]);
   assert.deepEqual(bufferSizes(new Slab(), 7, 110_000), [8 * mib]);
   assert.deepEqual(bufferSizes(new Slab(3 * mib), 3, 110_000), [4 * mib]);
+});
+
+test("in a container, large payloads share a buffer that is too small to be mapped by itself", (t) => {
+  const { allocateReleasable } = allocations;
+  t.after(() => Object.assign(allocations, { allocateReleasable }));
+  allocations.allocateReleasable = () => assert.fail("a buffer was mapped");
+  assert.deepEqual(bufferSizes(new Slab(), 3, 110_000), [releasableBytesMin - 1]);
 });

@@ -6,7 +6,7 @@ import { BufferPool } from "../../base/memory/buffer-pool.ts";
 import { InputBuffer } from "./input-buffer.ts";
 
 function newPool(): BufferPool {
-  return new BufferPool(limits.inputSpareBytes, limits.wholeArgumentBytesMax);
+  return new BufferPool(limits.inputSpareBytes);
 }
 
 test("a command of many long arguments is copied a bounded number of times", () => {
@@ -43,14 +43,17 @@ test("a pipeline whose commands are split between reads keeps using one buffer",
 test("a buffer is reused after it was outgrown, shrunk or emptied, but not after `clear`", () => {
   const pool = newPool();
   const input = new InputBuffer(pool);
-  const read = Buffer.alloc(300_000);
+  const read = Buffer.alloc(200_000);
   input.add(read, 0, 10, 0);
   input.add(read, 0, read.length, 0);
   assert.equal(pool.spareBytes, 2_048);
-  input.drop(read.length);
-  assert.equal(pool.spareBytes, 524_288);
+  input.drop(read.length + 10);
+  assert.equal(pool.spareBytes, 262_144 + 2_048);
+  input.add(Buffer.alloc(300_000), 0, 300_000, 0);
+  input.drop(300_000 - 10);
+  assert.equal(pool.spareBytes, 262_144);
   input.drop(10);
-  assert.equal(pool.spareBytes, 524_288 + 2_048);
+  assert.equal(pool.spareBytes, 262_144 + 2_048);
   input.add(read, 0, read.length, 0);
   input.clear();
   input.drop(read.length);

@@ -1,6 +1,7 @@
 import { combineBits, combinedBits, countOccurrences } from "../../../base/bits.ts";
 import { windowBytes } from "../../../base/kernels/bitmap.ts";
 import { limits } from "../../../base/limits.ts";
+import { allocateBuffer } from "../../../base/memory/allocations.ts";
 import { copyBytes, viewOf } from "../../../base/words.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import { bitsPerStep, stepsPerCombinedChunk, stepsPerNewChunk } from "../../costs.ts";
@@ -95,12 +96,14 @@ function bitop(x: Execution): void {
 
 /** Returns an uninitialized buffer of at least `size` bytes. Allocating one would take longer than filling it. */
 function resultBuffer(size: number): Buffer {
-  if (size > limits.spareBitopBytesMax) return Buffer.allocUnsafeSlow(size);
-  if (size > spareResult.length) spareResult = Buffer.allocUnsafeSlow(size);
-  return spareResult;
+  if (size <= spare.bytes.length) return spare.bytes;
+  const bytes = allocateBuffer(size);
+  if (size <= limits.spareBitopBytesMax) spare.set(bytes, 0, size);
+  return bytes;
 }
 
-let spareResult: Buffer = Buffer.alloc(0);
+/** Holds the buffer of an earlier result. `releaseScratch` drops a large one. */
+const spare = new Span();
 
 /** Stores a result of `size` bytes in chunks, in time slices if it is large. */
 function storeChunked(
