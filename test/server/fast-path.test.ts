@@ -35,14 +35,26 @@ test("decideFast agrees with decide for every command", async () => {
     ...commands
       .filter(({ children, isInternal }) => children.length === 0 && !isInternal)
       .map(({ fullName, arity }) => [...fullName.split("|"), ...Array<string>(Math.abs(arity)).fill("1")]),
+    ["SESSION", "ID", "1", "1", "MSET", "b", "1"],
     ["SET", "k".repeat(limits.keyBytesMax + 1), "1"],
   ].map((words) => encodeArguments(words.map((word) => Buffer.from(word))));
   for (const [change] of changes.slice(0, 4))
-    for (const start of ["PING", "MULTI"]) {
+    for (const [start, isStarting] of [
+      ["PING", false],
+      ["MULTI", false],
+      ["PING", true],
+    ] as const) {
       const conversation = await open();
       await send(conversation, 1, [start, "SET a 1"]);
       await send(conversation, 0, [change]);
-      const { admission, clients } = conversation.server;
+      const { admission, clients, access, replica, etcdDatabase, engineSettings } = conversation.server;
+      if (isStarting) {
+        // These rules of a starting member apply to only some commands, so they do not turn off the fast path.
+        Object.defineProperty(replica, "availability", { value: { readError: "LOADING users" } });
+        access.isUnproven = () => true;
+        Object.defineProperty(etcdDatabase, "isPending", { value: true });
+        engineSettings.decide = (_origin, _state, { name }) => (name === "select" ? "ERR not stored" : "");
+      }
       const [, client] = clients.values();
       assert.ok(client !== undefined && admission.allowsFastPath(client.state, client));
       for (const args of requests) {
