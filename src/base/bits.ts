@@ -54,7 +54,7 @@ export function findBit(
 function skip(bytes: Buffer, words: Int32Array, from: number, to: number, skipped: number): number {
   let at = skipWords(bytes, words, from, Math.min(to, from + comparedBytes), skipped);
   if (at < from + comparedBytes) return at;
-  // The byte before `at` was skipped. A block therefore has no other if it equals the block that starts one byte earlier.
+  // If a block equals the block that starts one byte earlier, all its bytes equal the skipped byte before it.
   for (let end = at + comparedBytes; end <= to; at = end, end += comparedBytes)
     if (bytes.compare(bytes, at - 1, end - 1, at, end) !== 0) break;
   return skipWords(bytes, words, at, to, skipped);

@@ -52,7 +52,7 @@ const leaf: fc.Arbitrary<Writing> = fc.oneof(
   fc.double().map(
     (d): Writing =>
       (out) =>
-        out.double(String(d)),
+        out.doubleText(String(d)),
   ),
   text.map(
     (t): Writing =>

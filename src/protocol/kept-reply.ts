@@ -63,7 +63,7 @@ const lineWriters: Readonly<Record<string, (out: ReplyWriter, text: string) => v
   ":": writeInteger,
   _: (out) => out.null(),
   "#": (out, text) => out.boolean(text === "t"),
-  ",": (out, text) => out.double(text),
+  ",": (out, text) => out.doubleText(text),
   "(": (out, text) => out.bigNumber(text),
   "*": (out, text) => (text === "-1" ? out.nullArray() : out.array(Number(text))),
   "%": (out, text) => out.map(Number(text)),

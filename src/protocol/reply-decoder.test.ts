@@ -163,7 +163,7 @@ test("the client decodes what the server encodes", () => {
     writer.protocol = protocol;
     writer.map(1);
     writer.bulkText("size");
-    writer.double("1.5");
+    writer.doubleText("1.5");
     writer.null();
     writer.verbatim("txt", "a\r\nb");
     writer.boolean(true);

@@ -64,7 +64,7 @@ test("stored errors are explained later and once, between lent values, unless th
   assert.equal(out.textFrom(0), "$1\r\na\r\n-ERR (a)\r\n$1\r\nb\r\n-ERR (b)\r\n+OK\r\n");
 });
 
-test("a score is written exactly like its formatted text", () => {
+test("a double is written exactly like its formatted text", () => {
   const powers = Array.from({ length: 23 }, (_, i) => [10 ** i - 1, 10 ** i, 10 ** i + 1]).flat();
   for (const protocol of [2, 3] as const)
     for (const value of [...powers, 0.5, 1.5, 2 ** 53, Number.POSITIVE_INFINITY].flatMap((each) => [
@@ -73,8 +73,8 @@ test("a score is written exactly like its formatted text", () => {
     ])) {
       const [out, expected] = [new ReplyWriter(), new ReplyWriter()];
       out.protocol = expected.protocol = protocol;
-      out.score(value);
-      expected.double(formatDouble(value));
+      out.double(value);
+      expected.doubleText(formatDouble(value));
       assert.equal(out.textFrom(0), expected.textFrom(0));
     }
 });

@@ -1,6 +1,6 @@
 import { allocations } from "../memory/allocations.ts";
 
-/** Functions that scan a scratch memory, implemented both in WebAssembly and in TypeScript. */
+/** Functions that scan a scratch memory, implemented in WebAssembly, with a fallback. */
 export interface KernelModule<Functions> {
   /** The WebAssembly binary in base64. It imports `env.memory`, and exports the functions. */
   readonly wasm: string;

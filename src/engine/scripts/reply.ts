@@ -60,7 +60,7 @@ function writeTable(out: ReplyWriter, table: Table, protocol: number, depth: num
   }
   const double = fieldOf(table, "double");
   if (typeof double === "number") {
-    out.score(double);
+    out.double(double);
     return;
   }
   const map = fieldOf(table, "map");

@@ -247,7 +247,7 @@ function log({ out, server }: ClientContext, args: Arguments): void {
     out.bulkText("username");
     out.bulkText(entry.user);
     out.bulkText("age-seconds");
-    out.double(((clock.monotonicMs() - entry.atMs) / 1000).toFixed(3));
+    out.doubleText(((clock.monotonicMs() - entry.atMs) / 1000).toFixed(3));
     out.bulkText("client-info");
     out.bulkText(entry.client);
     out.bulkText("entry-id");

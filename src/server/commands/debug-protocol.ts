@@ -13,7 +13,7 @@ export function writeExample(out: ReplyWriter, kind: string): void {
 const examples: ReadonlyMap<string, (out: ReplyWriter) => void> = new Map([
   ["string", (out) => out.bulkText("Hello World")],
   ["integer", (out) => out.integer(12_345)],
-  ["double", (out) => out.double("3.141")],
+  ["double", (out) => out.doubleText("3.141")],
   ["bignum", writeBigNumber],
   ["null", (out) => out.null()],
   ["array", (out) => writeNumbers(out, () => out.array(3))],

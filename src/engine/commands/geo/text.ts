@@ -57,8 +57,8 @@ export function replyDistance(out: ReplyWriter, distance: number): void {
 export function replyPoint({ out, state }: Execution, { longitude, latitude }: Point): void {
   const format = state.rules.redis8Replies ? formatDouble : degreesOf;
   out.array(2);
-  out.double(format(longitude));
-  out.double(format(latitude));
+  out.doubleText(format(longitude));
+  out.doubleText(format(latitude));
 }
 
 /** Formats degrees with up to 17 decimal places, as Redis 7 does. */

@@ -31,7 +31,7 @@ export function replyNumber(x: Execution, bytes: Buffer, at: number, meter: Mete
   const value = numberAt(bytes, at, meter);
   if (typeAt(bytes, at) === "number") {
     meter.spend(stepsPerConversion);
-    x.out.score(Number(value));
+    x.out.double(Number(value));
   } else if (typeof value === "bigint" && value > int64Max) x.out.bigNumber(String(value));
   else replyInteger(x, value);
 }

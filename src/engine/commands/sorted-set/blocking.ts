@@ -66,7 +66,7 @@ function popOne(x: Execution, key: number, isMax: boolean): boolean {
   zset.forEach(first, first + 1, false, (popped, score) => {
     x.work += popped.length * (1 + stepsPerHashedByte);
     replySpan(x, popped);
-    x.out.score(score);
+    x.out.double(score);
     return true;
   });
   zset.removeRange(first, 1);

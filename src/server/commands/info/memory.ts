@@ -68,7 +68,7 @@ function stats({ out, server }: ClientContext): void {
   out.map(fields.length);
   for (const [name, value, kind] of fields) {
     out.bulkText(name);
-    if (kind === "ratio") out.double(String(value));
+    if (kind === "ratio") out.doubleText(String(value));
     else out.integer(value);
   }
 }
