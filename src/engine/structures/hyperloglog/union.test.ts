@@ -84,3 +84,26 @@ test("a dense HyperLogLog has the sum and the estimate of its histogram, at any 
     runs,
   );
 });
+
+test("a sparse HyperLogLog has the estimate of its histogram, unless it has too few or too many registers", () => {
+  const firstBytes = fc
+    .uint8Array({ maxLength: 150 })
+    .map((bytes) => bytes.filter((byte) => byte >> 6 !== 1));
+  fc.assert(
+    fc.property(firstBytes, (short) => {
+      const histogram = new Int32Array(64);
+      for (const byte of short)
+        if (byte < 128) histogram[0]! += byte + 1;
+        else histogram[((byte >> 2) & 31) + 1]! += (byte & 3) + 1;
+      const rest = registerCount - histogram.reduce((sum, count) => sum + count);
+      histogram[0]! += rest;
+      const [few, exact, many] = [rest - 1, rest, rest + 1].map((zeros) => {
+        const header = Buffer.alloc(headerBytes, 1);
+        const bytes = Buffer.concat([header, Uint8Array.of(64 | ((zeros - 1) >> 8), zeros - 1), short]);
+        return estimateOf(bytes, 0, bytes.length);
+      });
+      assert.deepEqual([few, exact, many], [undefined, estimateOfHistogram(histogram), undefined]);
+    }),
+    runs,
+  );
+});

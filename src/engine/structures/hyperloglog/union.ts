@@ -4,7 +4,7 @@ import { copyBytes } from "../../../base/words.ts";
 import { estimateOfHistogram, estimateOfSum } from "./estimate.ts";
 import { packedAt, registerModule } from "./kernels.ts";
 import { denseBytes, headerBytes, isDense, registerCount } from "./registers.ts";
-import { eachRun } from "./sparse.ts";
+import { eachRun, runLength, runRank, shortRunLengths, valueRun } from "./sparse.ts";
 
 /**
  * The union is the maximum of each register across the HyperLogLogs that the running command has added. It is kept in
@@ -51,12 +51,22 @@ export function estimateOf(bytes: Uint8Array, start: number, end: number): Int64
     addToUnion(bytes, start, end);
     return estimateOfUnion();
   }
-  histogram.fill(0);
-  const isWhole = eachRun(bytes, start, end, (_first, length, rank) => {
-    histogram[rank]! += length;
-  });
-  return isWhole ? estimateOfHistogram(histogram) : undefined;
+  // A sparse rank is at most 32, so the sum is exact. Tables replace the branches, which would be unpredictable.
+  let [registers, nonzero, sum] = [0, 0, 0];
+  for (let at = start + headerBytes; at < end; at++) {
+    const byte = bytes[at]!;
+    const length = shortRunLengths[byte]!;
+    registers += length > 0 ? length : runLength(bytes, at++, end);
+    nonzero += length * (byte >>> 7);
+    sum += runSums[byte]!;
+  }
+  return registers === registerCount ? estimateOfSum(registers - nonzero, sum) : undefined;
 }
+
+/** For the first byte of a sparse run, the sum of 2 ** -rank over its registers that are not 0. */
+const runSums = Float64Array.from(shortRunLengths, (length, byte) =>
+  byte < valueRun ? 0 : length / 2 ** runRank(Uint8Array.of(byte), 0),
+);
 
 /** The number of registers with each rank. */
 const histogram = new Int32Array(64);
