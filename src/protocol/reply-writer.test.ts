@@ -78,3 +78,15 @@ test("a double is written exactly like its formatted text", () => {
       assert.equal(out.textFrom(0), expected.textFrom(0));
     }
 });
+
+test("a muted writer drops a double, and a limited one overflows as it does for the text", () => {
+  for (const protocol of [2, 3] as const)
+    for (let limitBytes = 0; limitBytes < 50; limitBytes++) {
+      const [out, expected] = [new ReplyWriter(), new ReplyWriter()];
+      for (const writer of [out, expected])
+        Object.assign(writer, { protocol, limitBytes, muted: limitBytes === 49 });
+      out.double(1_790_000_000_000);
+      expected.doubleText("1790000000000");
+      assert.deepEqual([out.overflowed, out.length], [expected.overflowed, expected.length]);
+    }
+});

@@ -78,3 +78,10 @@ test("a reply that would be too long is rejected, and no members are removed", (
   assert.equal(c.run("ZMPOP", 2, "absent", "z", "MIN", "COUNT", 100), refused("ZMPOP"));
   assert.equal(c.run("ZCARD", "z"), String(count));
 });
+
+test("a range that is listed in slices has every digit of its scores", () => {
+  using _limits = lowerLimits({ elementsAtOnce: 100, elementsPerSlice: 40 });
+  const pairs = members.slice(0, 600).map((member, i) => [member, String(1_790_000_000_001 + i)]);
+  c.run("ZADD", "z", ...pairs.flatMap((pair) => pair.toReversed()));
+  assert.deepEqual(textsOf(c.reply("ZRANGE", "z", 0, -1, "WITHSCORES")), pairs.flat());
+});
