@@ -29,6 +29,29 @@ export const knownDifferences: readonly KnownDifference[] = [
     kvorum: `-TOO_LARGE argument exceeds the limit of ${limits.valueBytesMax} bytes: it has ${limits.valueBytesMax + 1}`,
   },
   {
+    title: "Digits of a score or coordinate",
+    conversation: says(
+      step("ZADD", "z", "1579.9218975", "a"),
+      step("EVAL", "return {ok = redis.call('ZSCORE', KEYS[1], 'a')}", 1, "z"),
+    ),
+    redis: "+1579.9218974999999",
+    kvorum: "+1579.9218975",
+  },
+  {
+    title: "Equal weights in `SORT … BY … ALPHA LIMIT`",
+    conversation: says(
+      step("RPUSH", "l", ..."abcdefghij"),
+      step(
+        "EVAL",
+        "return {ok = redis.call('SORT', KEYS[1], 'BY', 'w*', 'ALPHA', 'LIMIT', 0, 3)[1]}",
+        1,
+        "l",
+      ),
+    ),
+    redis: "+j",
+    kvorum: "+a",
+  },
+  {
     title: "A transaction that takes longer than `busy-reply-threshold`",
     conversation: says(
       step("CONFIG", "SET", "busy-reply-threshold", 20),
