@@ -90,7 +90,8 @@ test("Sentinel clients follow the leader through a crash and a transfer", python
     failoverStartMs = performance.now();
     const second = await transferLead(cluster, survivor);
     // Connections to a member that has lost leadership are closed, and the clients find the new leader.
-    const third = await cluster.leader(survivor, second);
+    // That would also close the connection of this query, so it goes to another member.
+    const third = await cluster.leader(ids.find((id) => id !== second)!, second);
     await repeatWhile(
       async () => !(await clientsAt(cluster, third)).includes("ioredis-false"),
       () => allProgress(),
