@@ -7,6 +7,7 @@ type Layers = readonly (readonly string[])[];
 const moduleLayers: Layers = [
   ["base"],
   ["protocol", "raft", "rdb", "lua", "json"],
+  ["search"],
   ["engine"],
   ["platform"],
   ["log", "peers", "settings", "certificates"],
@@ -26,6 +27,7 @@ const engineLayers: Layers = [
   ["storage"],
   ["structures"],
   ["types"],
+  ["indexes"],
   ["state"],
   ["executor"],
   ["snapshot", "etcd", "scripts"],
@@ -39,7 +41,16 @@ const cycleFilesMax = 20;
 const folderFilesMax = 25;
 
 /** Modules without I/O, timers, clocks, randomness or promises. The simulator runs them unchanged. */
-export const pureModules: readonly string[] = ["base", "protocol", "raft", "rdb", "lua", "json", "engine"];
+export const pureModules: readonly string[] = [
+  "base",
+  "protocol",
+  "raft",
+  "rdb",
+  "lua",
+  "json",
+  "search",
+  "engine",
+];
 
 /** The only modules that the client and its adapters may import, so that an application which uses them loads no server code. */
 const clientDependencies: Readonly<Record<string, readonly string[]>> = {

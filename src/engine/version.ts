@@ -196,6 +196,8 @@ const replayRules = {
    * too. They expire only by their own TTL, not with another collection of that name.
    */
   fallbackReturns: 12,
+  /** Search indexes, with their commands. */
+  searchIndexes: 12,
 } as const;
 
 /**

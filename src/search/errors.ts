@@ -1,0 +1,7 @@
+/** An invalid command or document. The message is the whole error reply, which in Redis has no code such as ERR. */
+export class SearchError extends Error {}
+
+/** The error for a feature of Redis that kvorum does not have. */
+export function unsupported(feature: string, advice: string = "remove it"): SearchError {
+  return new SearchError(`ERR ${feature} is not supported: ${advice}`);
+}
