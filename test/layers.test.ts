@@ -134,6 +134,8 @@ const violations: readonly (readonly [file: string, source: string, message: str
   ["src/cli/x.ts", 'import { a } from "kvorum/server";', "imports the public entry point kvorum/server"],
   ["src/cli/x.ts", 'import { a } from "../../scripts/a.ts";', "imports scripts/a.ts, which is not in src"],
   ["src/engine/engine.ts", 'import { a } from "node:crypto";', "a pure module imports node:crypto"],
+  ["src/engine/engine.ts", 'import { stem } from "porter2";', "a pure module imports porter2"],
+  ["src/search/x.ts", 'import { parse } from "yaml";', "a pure module imports yaml"],
   ["src/protocol/x.ts", 'import slot from "cluster-key-slot";', "a pure module imports cluster-key-slot"],
   [
     "src/engine/storage/x.ts",

@@ -52,6 +52,9 @@ export const pureModules: readonly string[] = [
   "engine",
 ];
 
+/** The only package that a pure module may import. It is pure too, and has no dependencies. */
+const purePackages: Readonly<Record<string, string>> = { search: "porter2" };
+
 /** The only modules that the client and its adapters may import, so that an application which uses them loads no server code. */
 const clientDependencies: Readonly<Record<string, readonly string[]>> = {
   client: ["base", "protocol", "platform"],
@@ -136,7 +139,7 @@ function checkOrder(layers: Layers, importer: string, imported: string, path: st
 function checkPackageImport(file: string, module: string, target: string): string[] {
   if (target === "kvorum" || target.startsWith("kvorum/"))
     return [`imports the public entry point ${target}`];
-  if (isTest(file)) return [];
+  if (isTest(file) || purePackages[module] === target) return [];
   if (pureModules.includes(module)) return [`a pure module imports ${target}`];
   if (unprefixed.has(target)) return [`imports ${target} without node:`];
   if (platformOnly.test(target) && module !== "platform") return [`only platform imports ${target}`];

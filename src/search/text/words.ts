@@ -1,0 +1,52 @@
+import { BACKSLASH } from "../../json/characters.ts";
+import { foldCase } from "./case.ts";
+
+/** The stop words of an index without the option STOPWORDS. They are the same as in Redis. */
+export const defaultStopWords: ReadonlySet<string> = new Set(
+  (
+    "a an and are as at be but by for if in into is it no not of on or such that the their then there these they " +
+    "this to was will with"
+  ).split(" "),
+);
+
+const separators = Uint8Array.from({ length: 256 }, (_, code) =>
+  code < 0x80 && /[^\w\\]/.test(String.fromCharCode(code)) ? 1 : 0,
+);
+
+/** Whether a byte ends a word: a space, a control character, or ASCII punctuation other than `_` and the backslash. */
+export function isSeparator(code: number): boolean {
+  return separators[code] === 1;
+}
+
+/** Splits text into words in lower case, without stop words. A backslash makes the next byte a part of the word. */
+export function wordsOf(text: string, stopWords: ReadonlySet<string>): string[] {
+  const folded = foldCase(text);
+  const { length } = folded;
+  const words: string[] = [];
+  for (let at = 0; at < length; at++) {
+    const from = at;
+    let hasEscape = false;
+    for (; at < length; at++) {
+      const code = folded.charCodeAt(at);
+      if (isSeparator(code)) break;
+      if (code === BACKSLASH) {
+        hasEscape = true;
+        at++;
+      }
+    }
+    if (at === from) continue;
+    const word = hasEscape ? unescaped(folded.slice(from, at)) : folded.slice(from, at);
+    if (word !== "" && !stopWords.has(word)) words.push(word);
+  }
+  return words;
+}
+
+function unescaped(word: string): string {
+  const bytes = Buffer.from(word, "latin1");
+  let size = 0;
+  for (let at = 0; at < bytes.length; at++) {
+    if (bytes[at] === BACKSLASH) at++;
+    if (at < bytes.length) bytes[size++] = bytes[at]!;
+  }
+  return bytes.toString("latin1", 0, size);
+}
