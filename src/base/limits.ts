@@ -8,6 +8,7 @@ import { programLimits } from "./limits/programs.ts";
 import { regexLimits } from "./limits/regex.ts";
 import { retainedLimits } from "./limits/retained.ts";
 import { scriptLimits } from "./limits/scripts.ts";
+import { searchLimits } from "./limits/search.ts";
 import { shardLimits } from "./limits/shards.ts";
 import { storageLimits } from "./limits/storage.ts";
 import { writeLimits } from "./limits/writes.ts";
@@ -23,6 +24,7 @@ export const limits: typeof commandLimits &
   typeof regexLimits &
   typeof retainedLimits &
   typeof scriptLimits &
+  typeof searchLimits &
   typeof shardLimits &
   typeof programLimits = {
   ...commandLimits,
@@ -35,6 +37,7 @@ export const limits: typeof commandLimits &
   ...regexLimits,
   ...retainedLimits,
   ...scriptLimits,
+  ...searchLimits,
   ...shardLimits,
   ...programLimits,
 };

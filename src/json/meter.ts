@@ -46,9 +46,9 @@ export class Meter {
     if (bytes > documentBytes) this.#refuse(`a document may have ${documentBytes} bytes: use several keys`);
   }
 
-  checkOutput(bytes: number): void {
+  checkOutput(bytes: number, remedy: string = "use a narrower path"): void {
     const { outputBytes } = this.limits;
-    if (bytes > outputBytes) this.#refuse(`the reply would exceed ${outputBytes} bytes: use a narrower path`);
+    if (bytes > outputBytes) this.#refuse(`the reply would exceed ${outputBytes} bytes: ${remedy}`);
   }
 
   #refuse(message: string): never {

@@ -34,16 +34,17 @@ export function formatShortest(value: number): string {
 }
 
 /**
- * Formats a double with up to 17 significant digits, like `%.17g` in C. Redis uses this format for a few
+ * Formats a double with up to `precision` significant digits, like `%.17g` in C. Redis uses this format for a few
  * replies.
  */
-export function formatDigits(value: number): string {
-  if (!Number.isFinite(value) || Number.isSafeInteger(value)) return formatDouble(value);
-  const [mantissa = "", power] = roundedToEven(value).split("e");
+export function formatDigits(value: number, precision: number = 17): string {
+  const isWhole = Number.isSafeInteger(value) && Math.abs(value) < 10 ** precision;
+  if (isWhole || !Number.isFinite(value)) return formatDouble(value);
+  const [mantissa = "", power] = roundedToEven(value, precision).split("e");
   const exponent = Number(power);
   const digits = mantissa.replace(/[-.]/g, "").replace(/0+$/, "");
   const sign = value < 0 ? "-" : "";
-  if (exponent < -4 || exponent >= 17) {
+  if (exponent < -4 || exponent >= precision) {
     const fraction = digits.length > 1 ? `.${digits.slice(1)}` : "";
     const size = String(Math.abs(exponent)).padStart(2, "0");
     return `${sign}${digits[0]}${fraction}e${exponent < 0 ? "-" : "+"}${size}`;
@@ -53,11 +54,11 @@ export function formatDigits(value: number): string {
   return digits.length > exponent + 1 ? `${sign}${whole}.${digits.slice(exponent + 1)}` : `${sign}${whole}`;
 }
 
-/** Rounds to 17 significant digits with ties to even, as C does. JavaScript rounds ties up. */
-function roundedToEven(value: number): string {
-  const rounded = value.toExponential(16);
-  if (!/5e/.test(value.toExponential(17))) return rounded;
+/** Rounds to `precision` significant digits with ties to even, as C does. JavaScript rounds ties up. */
+function roundedToEven(value: number, precision: number): string {
+  const rounded = value.toExponential(precision - 1);
+  if (!/5e/.test(value.toExponential(precision))) return rounded;
   const exact = value.toExponential(70);
-  const middle = /^(-?\d\.\d{15}[02468])50*(e.*)$/.exec(exact);
-  return middle === null ? rounded : `${middle[1]}${middle[2]}`;
+  const middle = /^(-?\d\.)(\d*[02468])50*(e.*)$/.exec(exact);
+  return middle?.[2]?.length === precision - 1 ? middle.slice(1).join("") : rounded;
 }

@@ -1,0 +1,199 @@
+import { formatDigits, formatDouble } from "../../base/math/double.ts";
+import { stepsPerConversion } from "../../json/costs.ts";
+import type { Meter } from "../../json/meter.ts";
+import { endOf, payloadOf, tags, typeAt } from "../../json/node.ts";
+import { numberAt } from "../../json/numbers.ts";
+import { Selection } from "../../json/path/selection.ts";
+import { Printer } from "../../json/print.ts";
+import type { ReplyWriter } from "../../protocol/reply-writer.ts";
+import type { Bytes, Document, HashDocument, Hit, JsonDocument, Results } from "../document.ts";
+import type { Location, Request, Returned } from "../query.ts";
+
+/** The significant digits of a distance, as in Redis. */
+const distanceDigits = 12;
+/** Upper bounds on the framing of one string, and on what RESP3 adds to one result. */
+const stringBytes = 16;
+const resultBytes = 96;
+/** Steps to find and write one string, apart from its bytes. */
+const stepsPerString = 100;
+
+const wholeJson: Returned = {
+  name: "$",
+  source: { identifier: "$", path: { isLegacy: false, segments: [] } },
+};
+
+/**
+ * Writes the reply of FT.SEARCH. `open` returns the document of a hit, and is called only if the reply needs it. Throws
+ * KvorumError if the reply exceeds the limits of `meter`, after which the caller must truncate the output.
+ */
+export function writeResults(
+  out: ReplyWriter,
+  request: Request,
+  { total, hits }: Results,
+  open: (key: string) => Document,
+  meter: Meter,
+): void {
+  const writer = new HitWriter(out, request, open, meter);
+  if (out.protocol === 2) {
+    out.array(1 + hits.length * (1 + writer.partsAfterKey));
+    out.integer(total);
+    for (const hit of hits) writer.write(hit);
+    return;
+  }
+  out.map(5);
+  out.simple("attributes");
+  out.array(0);
+  out.simple("format");
+  out.simple("STRING");
+  out.simple("results");
+  out.array(hits.length);
+  for (const hit of hits) writer.write(hit);
+  out.simple("total_results");
+  out.integer(total);
+  out.simple("warning");
+  out.array(0);
+}
+
+class HitWriter {
+  /** The number of elements that follow the key of a result: its score and its attributes, if they were requested. */
+  readonly partsAfterKey: number;
+  readonly #out: ReplyWriter;
+  readonly #request: Request;
+  readonly #open: (key: string) => Document;
+  readonly #meter: Meter;
+  /** The attributes of RETURN, or else the distances, which precede the whole document. */
+  readonly #listed: readonly Returned[];
+  /** The attributes of a whole JSON document. */
+  readonly #ofJson: readonly Returned[];
+  readonly #hasContent: boolean;
+  readonly #selection = new Selection();
+  readonly #printer = new Printer();
+  #bytes = 0;
+
+  constructor(out: ReplyWriter, request: Request, open: (key: string) => Document, meter: Meter) {
+    this.#out = out;
+    this.#request = request;
+    this.#open = open;
+    this.#meter = meter;
+    this.#selection.reset(meter);
+    const { returned, distances, sort } = request;
+    this.#listed = arranged(returned ?? distances.map((source) => ({ name: source.name!, source })));
+    const sorted = sort !== undefined && "path" in sort.by ? [{ name: sort.by.name, source: sort.by }] : [];
+    this.#ofJson = arranged([...this.#listed, ...sorted.filter(({ name }) => name !== "$"), wholeJson]);
+    this.#hasContent = returned?.length !== 0;
+    this.partsAfterKey = Number(request.withScores) + Number(this.#hasContent);
+  }
+
+  write(hit: Hit): void {
+    const out = this.#out;
+    const isMap = out.protocol === 3;
+    this.#count(resultBytes);
+    if (isMap) {
+      out.map(2 + this.partsAfterKey);
+      out.simple("id");
+    }
+    this.#string(hit.key);
+    if (this.#request.withScores) {
+      this.#meter.spend(stepsPerConversion);
+      if (isMap) out.simple("score");
+      out.double(hit.score);
+    }
+    if (this.#hasContent) {
+      if (isMap) out.simple("extra_attributes");
+      const start = out.length;
+      out.enclose(start, this.#writeAttributes(hit), true);
+    }
+    if (isMap) {
+      out.simple("values");
+      out.array(0);
+    }
+  }
+
+  /** Writes the names and values of the attributes that a hit has, and returns their number. */
+  #writeAttributes({ key, distances }: Hit): number {
+    let document = this.#request.returned === undefined ? this.#open(key) : undefined;
+    const whole = document;
+    let count = 0;
+    for (const { name, source } of whole?.keyType === "JSON" ? this.#ofJson : this.#listed) {
+      this.#meter.spend(stepsPerString);
+      let value: Bytes | string | undefined;
+      if ("vector" in source) value = this.#distanceText(distances.get(source));
+      else {
+        document ??= this.#open(key);
+        value =
+          document.keyType === "HASH" ? document.get(source.identifier) : this.#jsonValue(document, source);
+      }
+      if (value === undefined) continue;
+      this.#string(name);
+      this.#string(value);
+      count++;
+    }
+    return whole?.keyType === "HASH" ? count + this.#writeHash(whole) : count;
+  }
+
+  #distanceText(distance: number | undefined): string | undefined {
+    this.#meter.spend(2 * stepsPerConversion);
+    return distance === undefined ? undefined : formatDigits(distance, distanceDigits);
+  }
+
+  /** Writes all fields except those that a distance of the same name hides, and returns their number. */
+  #writeHash(hash: HashDocument): number {
+    let count = 0;
+    hash.forEach((name, value) => {
+      this.#meter.spend(this.#listed.length);
+      if (this.#listed.some((listed) => isText(name, listed.name))) return;
+      this.#string(name);
+      this.#string(value);
+      count++;
+    });
+    return count;
+  }
+
+  /** Returns the first match of a path: a string without quotes, a boolean as 1 or 0, and anything else as JSON text. */
+  #jsonValue({ bytes, root }: JsonDocument, { path }: Location): Bytes | string | undefined {
+    const matches = path && this.#selection.select(bytes, root, path.segments);
+    if (matches === undefined || matches.length === 0) return undefined;
+    const at = matches.at(0);
+    // Clients parse the attribute `$` as JSON, whatever the type of the document.
+    switch (at === root ? "object" : typeAt(bytes, at)) {
+      case "null":
+        return undefined;
+      case "boolean":
+        return bytes[at] === tags.true ? "1" : "0";
+      case "number":
+        return formatDouble(Number(numberAt(bytes, at, this.#meter)));
+      case "integer":
+      case "string":
+        return { bytes, from: payloadOf(bytes, at), to: endOf(bytes, at) };
+      default: {
+        const printer = this.#printer.reset(this.#meter);
+        printer.value(bytes, at);
+        return { bytes: printer.bytes, from: 0, to: printer.length };
+      }
+    }
+  }
+
+  #string(value: Bytes | string): void {
+    const isString = typeof value === "string";
+    this.#count(stringBytes + (isString ? value.length : value.to - value.from));
+    if (isString) this.#out.bulkText(value);
+    else this.#out.bulk(value.bytes, value.from, value.to);
+  }
+
+  #count(bytes: number): void {
+    this.#bytes += bytes;
+    this.#meter.checkOutput(this.#bytes, "request less with LIMIT or RETURN");
+    this.#meter.spend(stepsPerString + bytes);
+  }
+}
+
+/** Moves the distances to the front, as Redis does, and keeps only the first attribute of each name. */
+function arranged(attributes: readonly Returned[]): Returned[] {
+  const byName = new Map<string, Returned>();
+  for (const attribute of attributes) if (!byName.has(attribute.name)) byName.set(attribute.name, attribute);
+  return [...byName.values()].sort((a, b) => Number("vector" in b.source) - Number("vector" in a.source));
+}
+
+function isText({ bytes, from, to }: Bytes, text: string): boolean {
+  return to - from === text.length && bytes.toString("latin1", from, to) === text;
+}

@@ -1,0 +1,47 @@
+import { lazyKernels } from "../../base/kernels/kernels.ts";
+import { copyBytes } from "../../base/words.ts";
+import type { Distance } from "../query.ts";
+import type { VectorField } from "../schema.ts";
+import { blockBytes, storedAt, vectorModule } from "./kernels.ts";
+
+const kernels = lazyKernels(vectorModule);
+/** The query that is in the memory of the kernels. */
+let loaded: Uint8Array | undefined;
+
+/**
+ * Returns vectors in the form in which an index stores them, and does not change `numbers`. For COSINE, each is scaled to
+ * the length 1. A zero vector stays zero, so its distance from any vector is 1.
+ */
+export function storedVectors({ metric, dimensions }: VectorField, numbers: Float32Array): Float32Array {
+  if (metric !== "COSINE") return numbers;
+  const scaled = new Float32Array(numbers.length);
+  for (let from = 0; from < numbers.length; from += dimensions) {
+    let squares = 0;
+    for (let i = from; i < from + dimensions; i++) squares += numbers[i]! * numbers[i]!;
+    const factor = squares === 0 ? 0 : 1 / Math.sqrt(squares);
+    for (let i = from; i < from + dimensions; i++) scaled[i] = numbers[i]! * factor;
+  }
+  return scaled;
+}
+
+/**
+ * Returns a function that computes the distance to the stored vector at an offset, which need not be aligned. The result is
+ * a float32, and is the same on every member. An overflow makes it infinite, but never NaN.
+ */
+export function distanceFrom({ field, vector }: Distance): (bytes: Buffer, at: number) => number {
+  const { memory, products, squares } = kernels();
+  const { buffer, byteOffset, byteLength: size } = storedVectors(field, vector);
+  const query = new Uint8Array(buffer, byteOffset, size);
+  const paddedSize = Math.ceil(size / blockBytes) * blockBytes;
+  const isL2 = field.metric === "L2";
+  return (bytes, at) => {
+    if (loaded !== query) {
+      loaded = query;
+      memory.set(query);
+      if (size < paddedSize) memory.fill(0, size, paddedSize).fill(0, storedAt + size, storedAt + paddedSize);
+    }
+    copyBytes(bytes, at, at + size, memory, storedAt);
+    const distance = isL2 ? squares(size) : Math.fround(1 - products(size));
+    return Number.isNaN(distance) ? Number.POSITIVE_INFINITY : distance;
+  };
+}
