@@ -1,5 +1,26 @@
-/** Limits of indexes and queries. */
+/** Limits of search indexes and queries. */
 export const searchLimits = {
+  // Definitions. These are enforced while applying log entries, so a change needs a new engine version.
+
+  /**
+   * Maximum total size of the arguments of FT.CREATE, with one more byte for each. It allows the maximum number of
+   * fields with long JSON paths. Every member keeps a definition on the heap, and parses it in one step.
+   */
+  searchDefinitionBytesMax: 262_144, // 256 KiB
+  /** Maximum number of fields of an index, as in Redis. Each is looked up whenever a document is indexed. */
+  searchFieldsMax: 1_024,
+  /** Maximum number of prefixes of an index. Writes and access checks compare them. Most indexes have one. */
+  searchPrefixesMax: 1_024,
+  /** Maximum number of dimensions of a vector, as in Redis. */
+  searchDimensionsMax: 32_768,
+  /**
+   * Maximum steps (json/costs.ts) to parse the JSON paths of one definition, or of one RETURN. It allows a whole
+   * definition of ordinary paths, and bounds the work for regular expressions in filters.
+   */
+  searchPathStepsMax: 10_000_000,
+
+  // Documents
+
   /**
    * Maximum size of the text in one indexed field of a document, enough for a long book. Its words take up to 12 times as
    * much of the heap while they are indexed. This and the next two limits decide which keys FT.DROPINDEX DD deletes, so a
@@ -10,4 +31,26 @@ export const searchLimits = {
   searchValuesMax: 1_000_000,
   /** Maximum steps to read one indexed field of a JSON document, enough for vectors with 10 million numbers. */
   searchFieldWorkMax: 500_000_000,
+
+  // Queries
+
+  /**
+   * Maximum length of a query, where a parameter counts each time that it is used. It allows the maximum number of
+   * conditions with an escaped UUID in each, and bounds the time of parsing.
+   */
+  searchQueryBytesMax: 4_194_304, // 4 MiB
+  /**
+   * Maximum number of words, tags and ranges in a query. Applications list thousands of IDs as alternatives. Each
+   * takes a few hundred bytes of heap during the query.
+   */
+  searchConditionsMax: 65_536,
+  /**
+   * Maximum nesting of a query, which is parsed and evaluated recursively. Query builders put parentheses around each
+   * step of a chain such as `((a | b) | c) | d`, which counts as one level.
+   */
+  searchDepthMax: 128,
+  /** Maximum number of attributes in RETURN. It allows every field of the largest index, and as many paths again. */
+  searchReturnedMax: 2_048,
+  /** Maximum offset and count of LIMIT, as in Redis, and maximum count of KNN. */
+  searchResultsMax: 1_000_000,
 } as const;

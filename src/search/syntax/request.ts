@@ -1,0 +1,131 @@
+import { limits } from "../../base/limits.ts";
+import { SearchError, unsupported } from "../errors.ts";
+import type { Request, Returned, Sort } from "../query.ts";
+import type { Schema } from "../schema.ts";
+import { countOf, SearchArguments, unknownOption } from "./arguments.ts";
+import { QueryContext } from "./context.ts";
+import { badArgument, shown, tooLarge } from "./errors.ts";
+import { QueryParser } from "./parser.ts";
+import { SearchPaths } from "./paths.ts";
+
+const omittedOptions: ReadonlyMap<string, string> = new Map([
+  ["FILTER", "write @field:[min max] in the query"],
+  ["GEOFILTER", "write @field:[longitude latitude radius unit] in the query"],
+  ["INFIELDS", "write @field1|field2:(words) in the query"],
+  ["INKEYS", "store the ID in a TAG field, and write @field:{id1|id2} in the query"],
+  ["NOSTOPWORDS", "create the index with STOPWORDS 0"],
+  ["SLOP", "use a phrase in double quotes"],
+  ["INORDER", "use a phrase in double quotes"],
+  ["TIMEOUT", "remove it, because a query is limited by its work instead of time"],
+  ["WITHSORTKEYS", "add the field to RETURN"],
+  ..."HIGHLIGHT SUMMARIZE EXPANDER EXPLAINSCORE PAYLOAD WITHPAYLOADS WITHCURSOR FORMAT"
+    .split(" ")
+    .map((option) => [option, "remove it"] as const),
+]);
+
+/** Parses the arguments of FT.SEARCH after the name of the index. */
+export function parseRequest(words: readonly string[], schema: Schema): Request {
+  const args = new SearchArguments(words);
+  const text = args.text("FT.SEARCH");
+  const parameters = new Map<string, string>();
+  let dialect: 1 | 2 = 1;
+  let offset = 0;
+  let limit = 10;
+  let sortName: string | undefined;
+  let isDescending = false;
+  let returnLists: (readonly string[])[] | undefined;
+  let hasContent = true;
+  let isVerbatim = false;
+  let withScores = false;
+  while (!args.isDone) {
+    const word = args.text("FT.SEARCH");
+    const option = word.toUpperCase();
+    if (option === "LIMIT") {
+      offset = parseBound(args, "OFFSET");
+      limit = parseBound(args, "LIMIT");
+    } else if (option === "SORTBY") {
+      sortName = args.text(option);
+      isDescending = !args.accept("ASC") && args.accept("DESC");
+    } else if (option === "RETURN") {
+      returnLists ??= [];
+      returnLists.push(args.list(option));
+    } else if (option === "DIALECT") dialect = parseDialect(args.text(option));
+    else if (option === "PARAMS") addParameters(parameters, args.list(option));
+    else if (option === "NOCONTENT") hasContent = false;
+    else if (option === "VERBATIM") isVerbatim = true;
+    else if (option === "WITHSCORES") withScores = true;
+    else if (option === "SCORER") args.only(option, "BM25STD");
+    else if (option === "LANGUAGE") args.only(option, "ENGLISH");
+    // The total is always exact, which is what WITHCOUNT asks for.
+    else if (option !== "WITHCOUNT") throw unknownOption(word, omittedOptions);
+  }
+  const context = new QueryContext(text, schema, { dialect, parameters, isVerbatim });
+  const { query, nearest } = new QueryParser(context).parse();
+  const sort = sortName === undefined ? undefined : resolveSort(context, sortName, isDescending);
+  const returned = hasContent ? returnLists && resolveReturned(context, returnLists, schema) : [];
+  return {
+    query,
+    nearest,
+    sort,
+    offset,
+    limit,
+    withScores,
+    returned,
+    distances: [...context.distances.values()],
+  };
+}
+
+function parseBound(args: SearchArguments, name: "OFFSET" | "LIMIT"): number {
+  const bound = countOf(args.text("LIMIT"), "LIMIT");
+  if (bound > limits.searchResultsMax)
+    throw new SearchError(`${name} exceeds maximum of ${limits.searchResultsMax}`);
+  return bound;
+}
+
+function parseDialect(text: string): 1 | 2 {
+  const dialect = countOf(text, "DIALECT");
+  if (dialect !== 1 && dialect !== 2) throw unsupported(`DIALECT ${dialect}`, "use DIALECT 2");
+  return dialect;
+}
+
+function addParameters(parameters: Map<string, string>, list: readonly string[]): void {
+  if (list.length % 2 !== 0) throw badArgument("PARAMS", "pairs of a name and a value");
+  for (let i = 0; i < list.length; i += 2) {
+    if (parameters.has(list[i]!)) throw new SearchError(`Duplicate parameter \`${shown(list[i]!)}\``);
+    parameters.set(list[i]!, list[i + 1]!);
+  }
+}
+
+function resolveSort(context: QueryContext, name: string, isDescending: boolean): Sort {
+  const by = context.property(name) ?? (name.startsWith("@") ? context.property(name.slice(1)) : undefined);
+  if (by === undefined) throw new SearchError(`Property \`${shown(name)}\` not loaded nor in schema`);
+  return { by, isDescending };
+}
+
+/** Resolves the lists of all RETURN options. If a name is repeated, its first attribute counts. */
+function resolveReturned(
+  context: QueryContext,
+  lists: readonly (readonly string[])[],
+  schema: Schema,
+): Returned[] {
+  const returned = new Map<string, Returned>();
+  const paths = new SearchPaths();
+  for (const list of lists) {
+    for (const args = new SearchArguments(list); !args.isDone; ) {
+      const identifier = args.text("RETURN");
+      const name = args.accept("AS") ? args.text("AS") : identifier;
+      if (returned.has(name)) continue;
+      if (returned.size === limits.searchReturnedMax)
+        throw tooLarge(
+          `RETURN may have ${limits.searchReturnedMax} attributes: omit it to get whole documents`,
+        );
+      const isPath = schema.keyType === "JSON" && identifier.startsWith("$");
+      const source = context.property(identifier) ?? {
+        identifier,
+        path: isPath ? paths.parse(identifier) : undefined,
+      };
+      returned.set(name, { name, source });
+    }
+  }
+  return [...returned.values()];
+}

@@ -1,0 +1,113 @@
+import { limits } from "../../base/limits.ts";
+import { SearchError, unsupported } from "../errors.ts";
+import type { Field, Schema } from "../schema.ts";
+import { foldCase } from "../text/case.ts";
+import { defaultStopWords } from "../text/words.ts";
+import { amountOf, SearchArguments, unknownOption } from "./arguments.ts";
+import { badArgument, shown, tooLarge } from "./errors.ts";
+import { SearchPaths } from "./paths.ts";
+import { parseVectorOptions } from "./vector-field.ts";
+
+const omittedOptions: ReadonlyMap<string, string> = new Map([
+  ["FILTER", "select the documents by PREFIX, or filter in the query"],
+  ["LANGUAGE_FIELD", "remove it, and use NOSTEM for text that is not English"],
+  ["TEMPORARY", "remove the index with FT.DROPINDEX"],
+  ..."SCORE_FIELD PAYLOAD_FIELD MAXTEXTFIELDS NOOFFSETS NOHL NOFIELDS NOFREQS SKIPINITIALSCAN INDEXALL ASYNC"
+    .split(" ")
+    .map((option) => [option, "remove it"] as const),
+]);
+
+/**
+ * Parses the arguments of FT.CREATE after the name of the index. It runs while log entries are applied and snapshots are
+ * loaded, so a change to what it accepts needs a new engine version.
+ */
+export function parseSchema(words: readonly string[]): Schema {
+  if (words.reduce((bytes, word) => bytes + word.length + 1, 0) > limits.searchDefinitionBytesMax)
+    throw tooLarge(`a definition may have ${limits.searchDefinitionBytesMax} bytes: use several indexes`);
+  const args = new SearchArguments(words);
+  let keyType: Schema["keyType"] = "HASH";
+  let prefixes: readonly string[] = [];
+  let score = 1;
+  let stopWords = defaultStopWords;
+  while (!args.accept("SCHEMA")) {
+    if (args.isDone) throw new SearchError("No schema found");
+    if (args.accept("ON")) keyType = args.choice("ON", ["HASH", "JSON"]);
+    else if (args.accept("PREFIX")) prefixes = args.list("PREFIX");
+    else if (args.accept("SCORE")) score = amountOf(args.text("SCORE"), "SCORE");
+    else if (args.accept("STOPWORDS")) stopWords = new Set(args.list("STOPWORDS").map(foldCase));
+    else if (args.accept("LANGUAGE")) args.only("LANGUAGE", "ENGLISH");
+    else throw unknownOption(args.text("FT.CREATE"), omittedOptions);
+  }
+  if (score > 1) throw badArgument("SCORE", "a number from 0 to 1");
+  if (prefixes.length > limits.searchPrefixesMax)
+    throw tooLarge(
+      `an index may have ${limits.searchPrefixesMax} prefixes: use shorter ones that keys share`,
+    );
+  const fields = parseFields(args, keyType === "JSON" ? new SearchPaths() : undefined);
+  return { keyType, prefixes: prefixes.length > 0 ? prefixes : [""], score, stopWords, fields };
+}
+
+function parseFields(args: SearchArguments, paths: SearchPaths | undefined): Field[] {
+  if (args.isDone) throw new SearchError("Fields arguments are missing");
+  const fields = new Map<string, Field>();
+  while (!args.isDone) {
+    if (fields.size === limits.searchFieldsMax)
+      throw tooLarge(`an index may have ${limits.searchFieldsMax} fields: list only those that queries use`);
+    const field = parseField(args, fields.size, paths);
+    if (fields.has(field.name)) throw new SearchError(`Duplicate field in schema - ${shown(field.name)}`);
+    fields.set(field.name, field);
+  }
+  return [...fields.values()];
+}
+
+const fieldTypes = ["TEXT", "TAG", "NUMERIC", "GEO", "VECTOR"] as const;
+
+function parseField(args: SearchArguments, id: number, paths: SearchPaths | undefined): Field {
+  const identifier = args.text("SCHEMA");
+  const name = args.accept("AS") ? args.text("AS") : identifier;
+  if (args.isDone) throw new SearchError(`Field \`${shown(name)}\` does not have a type`);
+  if (args.accept("GEOSHAPE")) throw unsupported("GEOSHAPE", "use GEO for points");
+  const type = fieldTypes.find((keyword) => args.accept(keyword));
+  if (type === undefined) throw new SearchError(`Invalid field type for field \`${shown(name)}\``);
+  const vector = type === "VECTOR" ? parseVectorOptions(args) : undefined;
+  const common = {
+    id,
+    identifier,
+    name,
+    path: paths?.parse(identifier),
+    isSortable: false,
+    isUnnormalized: false,
+    isIndexed: true,
+    indexesEmpty: false,
+    indexesMissing: false,
+  };
+  const text = { weight: 1, isStemmed: true };
+  const tag = { separator: paths === undefined ? "," : "", isCaseSensitive: false };
+  const hasStrings = type === "TEXT" || type === "TAG";
+  // An option of another type is the name of the next field, as in `price NUMERIC weight NUMERIC`.
+  for (;;) {
+    if (args.accept("SORTABLE")) common.isSortable = true;
+    else if (common.isSortable && args.accept("UNF")) common.isUnnormalized = true;
+    else if (args.accept("NOINDEX")) common.isIndexed = false;
+    else if (args.accept("INDEXMISSING")) common.indexesMissing = true;
+    else if (hasStrings && args.accept("INDEXEMPTY")) common.indexesEmpty = true;
+    else if (type === "TEXT" && args.accept("WEIGHT")) text.weight = amountOf(args.text("WEIGHT"), "WEIGHT");
+    else if (type === "TEXT" && args.accept("NOSTEM")) text.isStemmed = false;
+    else if (type === "TEXT" && args.accept("PHONETIC")) throw unsupported("PHONETIC");
+    else if (type === "TAG" && args.accept("SEPARATOR")) tag.separator = parseSeparator(args);
+    else if (type === "TAG" && args.accept("CASESENSITIVE")) tag.isCaseSensitive = true;
+    // WITHSUFFIXTRIE does not change any result.
+    else if (!(hasStrings && args.accept("WITHSUFFIXTRIE"))) break;
+  }
+  if (common.isSortable && (type === "NUMERIC" || tag.isCaseSensitive || paths !== undefined))
+    common.isUnnormalized = true;
+  if (type === "TEXT") return { type, ...common, ...text };
+  if (type === "TAG") return { type, ...common, ...tag };
+  return type === "VECTOR" ? { type, ...common, ...vector! } : { type, ...common };
+}
+
+function parseSeparator(args: SearchArguments): string {
+  const separator = args.text("SEPARATOR");
+  if (separator.length !== 1) throw badArgument("SEPARATOR", "one ASCII character");
+  return separator;
+}
