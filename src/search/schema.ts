@@ -59,5 +59,6 @@ export interface VectorField extends CommonField {
   readonly metric: "COSINE" | "L2" | "IP";
   /** The algorithm and its options are only reported, because every search is exact. */
   readonly algorithm: "FLAT" | "HNSW" | "SVS-VAMANA";
+  /** The options with the names that FT.INFO reports. A number is an integer. */
   readonly tuning: readonly (readonly [name: string, value: number | string])[];
 }

@@ -43,3 +43,21 @@ test("with 17 digits, numbers are formatted as by printf", () => {
   };
   for (const [value, text] of Object.entries(texts)) assert.equal(formatDigits(Number(value)), text);
 });
+
+test("formatDigits with a precision of 12 prints like %.12g", () => {
+  const texts = {
+    "0.2928932309150696": "0.292893230915",
+    "999999999999": "999999999999",
+    "1e12": "1e+12",
+    "999999999999.5": "1e+12",
+    "-1.1920928955078125e-7": "-1.19209289551e-07",
+    "0.0001220703125": "0.0001220703125",
+    // Ties round to the even digit.
+    "1.000244140625": "1.00024414062",
+    "1.000732421875": "1.00073242188",
+    "1234567890125": "1.23456789012e+12",
+    "123456789.25": "123456789.25",
+    Infinity: "inf",
+  };
+  for (const [value, text] of Object.entries(texts)) assert.equal(formatDigits(Number(value), 12), text);
+});

@@ -87,7 +87,7 @@ function attribute(field: Field): Value {
   const flags = Object.entries({
     CASESENSITIVE: field.type === "TAG" && field.isCaseSensitive,
     SORTABLE: field.isSortable,
-    UNF: field.isUnnormalized || (field.isSortable && field.type === "NUMERIC"),
+    UNF: field.isUnnormalized,
     NOSTEM: field.type === "TEXT" && !field.isStemmed,
     NOINDEX: !field.isIndexed,
     INDEXEMPTY: field.indexesEmpty,
@@ -104,16 +104,12 @@ function optionsOf(field: Field): Entries {
   if (field.type === "TEXT") return { WEIGHT: double(field.weight) };
   if (field.type === "TAG") return { SEPARATOR: field.separator };
   if (field.type !== "VECTOR") return {};
-  const tuning = field.tuning.map(([name, value]) => [
-    name.toUpperCase() === "M" ? "M" : name.toLowerCase(),
-    typeof value === "string" || Number.isSafeInteger(value) ? value : double(value),
-  ]);
   return {
     algorithm: field.algorithm,
     data_type: "FLOAT32",
     dim: field.dimensions,
     distance_metric: field.metric,
-    ...Object.fromEntries(tuning),
+    ...Object.fromEntries(field.tuning),
   };
 }
 

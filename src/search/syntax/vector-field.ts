@@ -51,7 +51,8 @@ export function parseVectorOptions(outer: SearchArguments): VectorOptions {
       args.only("TYPE", "FLOAT32");
       hasType = true;
     } else if (args.accept("DIM")) dimensions = countOf(args.text("DIM"), "DIM");
-    else if (args.accept("DISTANCE_METRIC")) metric = args.choice("DISTANCE_METRIC", ["COSINE", "L2", "IP"] as const);
+    else if (args.accept("DISTANCE_METRIC"))
+      metric = args.choice("DISTANCE_METRIC", ["COSINE", "L2", "IP"] as const);
     else {
       const option = options.find((keyword) => args.accept(keyword));
       if (option === undefined)

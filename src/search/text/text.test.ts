@@ -1,0 +1,111 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { fc } from "../../../test/support/fast-check.ts";
+import { fieldOf, utf8 } from "../../../test/support/search/fixtures.ts";
+import { caseVariants } from "../../json/regex/unicode.ts";
+import { foldCase } from "./case.ts";
+import { matcherOf } from "./patterns.ts";
+import { stemOf } from "./stem.ts";
+import { tagsOf } from "./tags.ts";
+import { defaultStopWords, isSeparator, wordsOf } from "./words.ts";
+
+test("spaces, control characters and punctuation separate words, but not underscores or other bytes", () => {
+  const punctuation = " !\"#$%&'()*+,-./:;<=>?@[]^`{|}~\x7f";
+  for (let code = 0; code < 256; code++) {
+    const character = String.fromCharCode(code);
+    assert.equal(isSeparator(code), code < 32 || punctuation.includes(character), `${code}`);
+    assert.equal(wordsOf(`x${character}y`, defaultStopWords).length, isSeparator(code) ? 2 : 1, `${code}`);
+  }
+});
+
+test("words are folded and unescaped, and stop words are dropped", () => {
+  const cases: [string, string[]][] = [
+    ["", []],
+    [" Giving THE users\r\na.b user_7 -1.5 ", ["giving", "users", "b", "user_7", "1", "5"]],
+    ["x\\.y a\\ b \\-1 c\\\nd", ["x.y", "a b", "-1", "c\nd"]],
+    ["x\\\\.y t\\he z\\", ["x\\", "y", "z"]],
+    ["x \\", ["x"]],
+    [utf8("ZOË à 東京"), ["zoë", "à", "東京"].map(utf8)],
+  ];
+  for (const [text, words] of cases) assert.deepEqual(wordsOf(text, defaultStopWords), words);
+  assert.deepEqual(wordsOf("the End", new Set(["end"])), ["the"]);
+  assert.equal(defaultStopWords.size, 33);
+});
+
+test("all case variants of a character fold to one of them, which is the usual lowercase form", () => {
+  for (let code = 0; code < 0x1f000; code++) {
+    const variants = caseVariants(code)?.map((variant) => String.fromCodePoint(variant));
+    if (variants === undefined) continue;
+    const folded = foldCase(utf8(String.fromCodePoint(code)));
+    const lower = variants.find((variant) => utf8(variant) === folded);
+    assert.equal(lower?.toLowerCase() ?? "none", lower);
+    assert.equal(foldCase(utf8(variants[0]!)), folded);
+  }
+  assert.equal(foldCase(utf8("ÉTÉ ΜΙΣΟΣ ς Ж Ⅷ \u212a 𐐀 😀 @AZ[")), utf8("été μισοσ σ ж ⅷ k 𐐨 😀 @az["));
+  assert.equal(foldCase(utf8("ȺȺȺ")), utf8("ⱥⱥⱥ"));
+  for (const text of ["@A", "Z[", "`az{"]) assert.equal(foldCase(text), text.toLowerCase());
+});
+
+test("folding keeps invalid UTF-8", () => {
+  for (const invalid of ["\xc9", "\x80", "\xff", "\xc1\x81", "\xed\xa0\x80", "\xe2\x84", "\xf4\x90\x80\x80"])
+    assert.equal(foldCase(`A${invalid}\xc3\x89${invalid}`), `a${invalid}\xc3\xa9${invalid}`);
+});
+
+test("tags are split, trimmed and folded", () => {
+  const cases: [string, string, string[]][] = [
+    ["f TAG", " Red,\tb c\r\n,, ,a\\,", ["red", "b c", "a\\"]],
+    ["f TAG", utf8("VOILÀ,voilà"), ["voilà", "voilà"].map(utf8)],
+    ["f TAG", "\x08a\x0e", ["\x08a\x0e"]],
+    ["f TAG", "", []],
+    ["f TAG INDEXEMPTY", "", [""]],
+    ["f TAG INDEXEMPTY", "a, ,", ["a", "", ""]],
+    ["f TAG CASESENSITIVE SEPARATOR |", "A,b|C", ["A,b", "C"]],
+    ["f TAG SEPARATOR x", "aXbxc", ["axb", "c"]],
+    ["$.f TAG", " A,b ", [" a,b "]],
+    ["$.f TAG", "", []],
+    ["$.f TAG INDEXEMPTY", "", [""]],
+  ];
+  for (const [field, text, tags] of cases) assert.deepEqual(tagsOf(text, fieldOf(field)), tags, field);
+});
+
+test("English words of 4 to 64 bytes are stemmed", () => {
+  const long = `${"ab".repeat(31)}x`;
+  const stems = { giving: "give", memories: "memori", generously: "generous", runs: "run", ads: "ads" };
+  for (const [word, stem] of Object.entries(stems)) assert.equal(stemOf(word), stem);
+  assert.equal(stemOf(utf8("cafés")), utf8("café"));
+  assert.equal(stemOf(`${long}s`), long);
+  assert.equal(stemOf(`a${long}s`), `a${long}s`);
+  assert.equal(stemOf("''s'"), "''s'");
+});
+
+test("a pattern matches the whole, the start, the end or any part", () => {
+  const texts = ["ab", "abc", "cab", "cabc", "a"];
+  const matches = { exact: ["ab"], prefix: ["ab", "abc"], suffix: ["ab", "cab"], infix: texts.slice(0, 4) };
+  for (const match of ["exact", "prefix", "suffix", "infix"] as const)
+    assert.deepEqual(texts.filter(matcherOf({ match, text: "ab" })), matches[match]);
+});
+
+function levenshtein(a: readonly string[], b: readonly string[]): number {
+  let row = Array.from({ length: b.length + 1 }, (_, i) => i);
+  for (const [i, character] of a.entries()) {
+    const next = [i + 1];
+    for (let j = 0; j < b.length; j++)
+      next.push(Math.min(row[j]! + Number(character !== b[j]), row[j + 1]! + 1, next[j]! + 1));
+    row = next;
+  }
+  return row.at(-1)!;
+}
+
+test("a fuzzy pattern matches by the Levenshtein distance of characters", () => {
+  const characters = [..."aab\0éè東😀😁"].map(utf8).concat("\xff");
+  const word = fc.array(fc.constantFrom(...characters), { maxLength: 7 });
+  fc.assert(
+    fc.property(word, fc.array(word, { minLength: 5 }), (wanted, others) => {
+      const texts = others.flatMap((other) => [other, wanted.toSpliced(other.length, 2, ...other.slice(4))]);
+      for (const edits of [1, 2, 3]) {
+        const matches = matcherOf({ match: "fuzzy", text: wanted.join(""), edits });
+        for (const text of texts) assert.equal(matches(text.join("")), levenshtein(wanted, text) <= edits);
+      }
+    }),
+  );
+});
