@@ -132,6 +132,7 @@ export interface ServerContext {
   readonly commandLogs: CommandLogs;
   readonly latency: LatencyMonitor;
   readonly loop: LoopWatch;
+  readonly inputPool: BufferPool;
   readonly outputPool: BufferPool;
   readonly backups: Backups;
   readonly rdbExports: RdbExports;

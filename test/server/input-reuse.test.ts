@@ -113,3 +113,25 @@ test("the spare buffers are released before a garbage collection near the contai
   await server.close();
   assert.deepEqual(sparesAtCollection, [0]);
 });
+
+test("INFO counts the spare buffers", async () => {
+  const conversation = await openInMemory();
+  const { inputPool, outputPool } = conversation.server;
+  const send = sender(conversation);
+  const heldBytes = (): number => {
+    const info = send(0, "INFO", "memory")[0]!;
+    const [resident, active] = ["resident", "active"].map(
+      (name) => info.match(`allocator_${name}:(\\d+)`)![1],
+    );
+    return Number(resident) - Number(active);
+  };
+  heldBytes();
+  const before = heldBytes();
+  inputPool.give(inputPool.take(131_072));
+  outputPool.give(outputPool.take(262_144));
+  assert.equal(heldBytes() - before, 393_216);
+  send(0, "SETRANGE", "bits", "999999", "x");
+  const beforeBitop = heldBytes();
+  send(0, "BITOP", "NOT", "inverse", "bits");
+  assert.ok(heldBytes() - beforeBitop > 700_000);
+});

@@ -105,6 +105,10 @@ function resultBuffer(size: number): Buffer {
 /** Holds the buffer of an earlier result. `releaseScratch` drops a large one. */
 const spare = new Span();
 
+export function spareBitopBytes(): number {
+  return spare.bytes.length;
+}
+
 /** Stores a result of `size` bytes in chunks, in time slices if it is large. */
 function storeChunked(
   x: Execution,

@@ -1,3 +1,4 @@
+import { spareBitopBytes } from "../../../../engine/commands/bitmap/bitop.ts";
 import type { ServerContext } from "../../../context.ts";
 import { totalsSinceReset } from "../../../stats/totals.ts";
 import type { Field } from "./field.ts";
@@ -13,9 +14,14 @@ export function memoryFields(server: ServerContext): Field[] {
   const { background, gapBytes, eviction } = replica.store;
   const { unsentRaftBytes = 0, unsentRelayBytes = 0 } = replica.peerStats ?? {};
   const { cachedBytes = 0, unwrittenBytes = 0 } = replica.persistence?.files ?? {};
-  // The store's pages add the free slots between records, and the allocator also holds empty pages.
+  // The store's pages add the free slots between records, and the allocator also holds empty pages and spare buffers.
   const active = used + gapBytes;
-  const held = active + eviction.freedBytes;
+  const held =
+    active +
+    eviction.freedBytes +
+    server.inputPool.spareBytes +
+    server.outputPool.spareBytes +
+    spareBitopBytes();
   return [
     ...bytesFields("used_memory", used),
     ...bytesFields("used_memory_rss", resident),
