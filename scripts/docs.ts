@@ -23,6 +23,7 @@ const titles: Readonly<Record<CommandGroup, string>> = {
   geo: "Geospatial indexes",
   stream: "Streams",
   json: "JSON",
+  search: "Search",
   generic: "Keys",
   transactions: "Transactions",
   pubsub: "Pub/Sub",

@@ -233,7 +233,7 @@ export class MemoryReplica implements Replica {
   #tick(): number {
     this.store.tick();
     if (!this.#isOpen || this.#longWrite.isRunning || this.#isBatchScheduled) return 0;
-    const isMaintaining = this.#engine.maintain();
+    const isMaintaining = this.#engine.maintain(limits.indexStepsPerTick);
     this.waiting.tick();
     const now = this.#timeAfterPauses();
     const wallAheadMs = this.#time.correctedWallAheadMs([]);

@@ -26,6 +26,7 @@ import { type BackgroundStats, backgroundStatsOf } from "./stats.ts";
 export class EngineStore implements Store {
   readonly eviction: Eviction;
   readonly growth: Growth;
+  readonly indexes: Store["indexes"];
   readonly events: Changes;
   readonly history: ChangeReader;
   readonly users: Users;
@@ -46,6 +47,7 @@ export class EngineStore implements Store {
   constructor(engine: Engine, removeExpired: () => void = () => {}) {
     this.eviction = engine.eviction;
     this.growth = new Growth(engine, engine.executor.table);
+    this.indexes = engine.indexes;
     this.events = engine.changes;
     this.history = new ChangeReader(engine);
     this.users = engine.users;

@@ -183,8 +183,11 @@ function readLocation(field: Field, bytes: Buffer, from: number, to: number, met
 }
 
 function checkSize(field: Field, size: number): void {
-  if (size > limits.searchFieldBytesMax)
-    throw invalid(field, `an indexed field may have ${limits.searchFieldBytesMax} bytes: use several keys`);
+  if (size > limits.searchDocumentBytesMax)
+    throw invalid(
+      field,
+      `an indexed field may have ${limits.searchDocumentBytesMax} bytes: use several keys`,
+    );
 }
 
 function quote(bytes: Buffer, from: number, to: number): string {

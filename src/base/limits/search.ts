@@ -2,6 +2,10 @@
 export const searchLimits = {
   // Definitions. These are enforced while applying log entries, so a change needs a new engine version.
 
+  /** Maximum number of indexes, enough for one per tenant. Each takes at least 130 KiB once it has documents. */
+  searchIndexesMax: 10_000,
+  /** Maximum length of the name of an index. Errors and statistics repeat it. */
+  searchNameBytesMax: 1_024,
   /**
    * Maximum total size of the arguments of FT.CREATE, with one more byte for each. It allows the maximum number of
    * fields with long JSON paths. Every member keeps a definition on the heap, and parses it in one step.
@@ -22,15 +26,20 @@ export const searchLimits = {
   // Documents
 
   /**
-   * Maximum size of the text in one indexed field of a document, enough for a long book. Its words take up to 12 times as
+   * Maximum size of the indexed values of a document, enough for a long book. Its words take up to 12 times as
    * much of the heap while they are indexed. This and the next two limits decide which keys FT.DROPINDEX DD deletes, so a
    * change needs a new engine version.
    */
-  searchFieldBytesMax: 8_388_608, // 8 MiB
+  searchDocumentBytesMax: 8_388_608, // 8 MiB
   /** Maximum number of values in one indexed field of a JSON document. Each is a JavaScript value while it is indexed. */
   searchValuesMax: 1_000_000,
   /** Maximum steps to read one indexed field of a JSON document, enough for vectors with 10 million numbers. */
   searchFieldWorkMax: 500_000_000,
+  /** Maximum number of different words and tags in a document, ten times those of a long book. New ones take up to 30 MiB. */
+  searchTermsMax: 250_000,
+  /** Steps (engine/costs.ts) of indexing with each log entry and each slice of a query, and with each tick of 10 ms. */
+  indexStepsPerSlice: 500_000,
+  indexStepsPerTick: 4_000_000,
 
   // Queries
 
@@ -53,4 +62,6 @@ export const searchLimits = {
   searchReturnedMax: 2_048,
   /** Maximum offset and count of LIMIT, as in Redis, and maximum count of KNN. */
   searchResultsMax: 1_000_000,
+  /** Maximum heap for the results and expanded terms of one query, unless the members have less. It allows the largest LIMIT. */
+  searchHeapBytesMax: 536_870_912, // 512 MiB
 } as const;

@@ -52,6 +52,8 @@ import { listSearchCommands } from "./list/search.ts";
 import { functionCommands } from "./scripting/functions.ts";
 import { scriptUserCommands } from "./scripting/script-user.ts";
 import { scriptCommands } from "./scripting/scripts.ts";
+import { indexDefinitionCommands } from "./search/definitions.ts";
+import { searchCommands } from "./search/search.ts";
 import { setAlgebraCommands } from "./set/algebra.ts";
 import { setDrawCommands } from "./set/random-members.ts";
 import { memberSetCommands } from "./set/sets.ts";
@@ -147,6 +149,8 @@ const engineCommands: EngineCommands = {
   ...idempotencyCommands,
   ...streamInfoCommands,
   ...jsonCommands,
+  ...searchCommands,
+  ...indexDefinitionCommands,
   ...rangeCommands,
   ...leaseCommands,
   ...etcdCommands,

@@ -9,6 +9,7 @@ import type { State } from "../state/state.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
 import { recordLength } from "../storage/memory/record.ts";
 import { isChunked, kindOf, kinds, stringLength } from "../storage/trees/head.ts";
+import { Span } from "../storage/trees/item.ts";
 import { pendingEntryBytes, undeliveredAt } from "../structures/streams/size.ts";
 import { chunkNodeBytes } from "../structures/strings/string-reader.ts";
 import { storedBytesAt } from "../types/size.ts";
@@ -57,7 +58,16 @@ export class Growth {
     const bytes = this.#estimate(command, args, this.#state.keyspaces[db]!);
     this.#requestBytes += args.to - args.from;
     this.#creates(args.to - args.from);
-    return bytes;
+    return (
+      bytes + (db === 0 && this.#state.indexes.keyspace !== undefined ? this.#ofIndexes(command, args) : 0)
+    );
+  }
+
+  /** Estimates what search indexes store of the values in a request. */
+  #ofIndexes({ denyOom, firstKey }: Command, args: Arguments): number {
+    if (!denyOom || firstKey === 0 || firstKey >= args.count) return 0;
+    const key = indexedKey.set(args.bytes, args.start[firstKey]!, args.end[firstKey]!);
+    return this.#state.indexes.countPrefixesOf(key) * (args.to - args.from) * indexFactor;
   }
 
   /** Called when no write is pending any more. */
@@ -309,6 +319,9 @@ function bitfieldEnd(args: Arguments): number {
 /** The bytes by which arithmetic can lengthen a number in a document. */
 const numberGrowthMax = 24;
 const hashBits = 16;
+/** The size of an index relative to a text of words that it does not have yet. */
+const indexFactor = 16;
+const indexedKey = new Span();
 const unknown: number = Number.POSITIVE_INFINITY;
 /** LZF expands a payload up to 88 times, and its elements take more space in a tree than in a listpack. */
 const restoreFactor = 128;

@@ -135,7 +135,10 @@ export class Databases {
   /** Clears a keyspace, or replaces it with an empty one if something else needs its keys. */
   #empty(keyspace: Keyspace, isNeeded: boolean): void {
     if (isNeeded || keyspace.isRead) this.keyspaces[keyspace.db] = new Keyspace(this.#shared, keyspace.db);
-    else keyspace.clear();
+    else {
+      this.#parts.indexes.forget(keyspace);
+      keyspace.clear();
+    }
   }
 
   /** Saves the mapping before it changes, in case the running transaction is undone. */

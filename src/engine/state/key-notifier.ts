@@ -1,12 +1,13 @@
 import { hasExpired } from "../storage/keys/apply-context.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
 import type { KeyObserver } from "../storage/keys/shared.ts";
-import { bytesOf, deadlineOf, keyLength, keyStart } from "../storage/memory/record.ts";
+import { bytesOf, deadlineOf, isCollection, keyLength, keyStart } from "../storage/memory/record.ts";
 import { readKeyOf } from "../storage/memory/record-key.ts";
 import { kindOf, kinds, typeOf } from "../storage/trees/head.ts";
 import { Span } from "../storage/trees/item.ts";
 import type { Changes } from "./changes.ts";
 import type { History } from "./history/history.ts";
+import type { Indexes } from "./indexes/indexes.ts";
 import type { Leases } from "./leases.ts";
 import type { Returns } from "./returns/returns.ts";
 import type { ShardState } from "./shard/shard-state.ts";
@@ -16,26 +17,32 @@ import type { Waiters } from "./waiters/waiters.ts";
 export interface KeyDependents {
   readonly changes: Changes;
   readonly history: History;
+  readonly indexes: Indexes;
   readonly leases: Leases;
   readonly waiters: Waiters;
   readonly returns: Returns;
   readonly shard: ShardState;
 }
 
-/** Forwards the changes of one keyspace to listeners, the history, leases and blocked commands, if in use. */
+/** Forwards the changes of one keyspace to listeners, the history, search indexes, leases and blocked commands, if in use. */
 export class KeyNotifier implements KeyObserver {
   readonly #keyspace: Keyspace;
   readonly #changes: Changes;
   readonly #history: History;
+  readonly #indexes: Indexes;
   readonly #leases: Leases;
   readonly #waiters: Waiters;
   readonly #returns: Returns;
   readonly #shard: ShardState;
 
-  constructor(keyspace: Keyspace, { changes, history, leases, waiters, returns, shard }: KeyDependents) {
+  constructor(
+    keyspace: Keyspace,
+    { changes, history, indexes, leases, waiters, returns, shard }: KeyDependents,
+  ) {
     this.#keyspace = keyspace;
     this.#changes = changes;
     this.#history = history;
+    this.#indexes = indexes;
     this.#leases = leases;
     this.#waiters = waiters;
     this.#returns = returns;
@@ -47,6 +54,7 @@ export class KeyNotifier implements KeyObserver {
     return (
       this.#changes.hasListeners ||
       this.#hasHistory() ||
+      this.#isIndexed() ||
       this.#leases.hasKeysIn(db) ||
       candidates !== undefined ||
       this.#waiters.hasReservations
@@ -64,6 +72,7 @@ export class KeyNotifier implements KeyObserver {
       this.ready(handle);
     if (this.#isReported(handle)) this.#changes.set(this.#keyspace, handle, false);
     this.#keyspace.candidates?.add(this.#keyspace.hashOf(handle));
+    this.#markForIndexes(handle);
     if (!this.#hasHistory()) return;
     if (delta === undefined) this.#history.replaces(this.#keyspace, handle, this.#mayHaveLease(handle));
     else this.#history.edits(this.#keyspace, handle, delta);
@@ -95,11 +104,13 @@ export class KeyNotifier implements KeyObserver {
   removing(handle: number, isExpired: boolean): void {
     if (this.#isReported(handle)) this.#changes.removed(this.#keyspace, handle, isExpired);
     if (this.#hasHistory()) this.#history.removes(this.#keyspace, handle);
+    this.#markForIndexes(handle);
     this.#detachFromLease(handle);
     this.droppingCollection(handle);
   }
 
   ready(handle: number): void {
+    this.#markForIndexes(handle);
     if (this.#waiters.count === 0) return;
     const { db, arena } = this.#keyspace;
     this.#waiters.changed(db, readKeyOf(arena, handle, key));
@@ -120,6 +131,15 @@ export class KeyNotifier implements KeyObserver {
     if (!this.#leases.hasKeysIn(db)) return false;
     const start = keyStart(arena, handle);
     return this.#leases.mayHave(db, bytesOf(arena, handle), start, start + keyLength(arena, handle));
+  }
+
+  /** A string is no document. If it becomes one, `ready` is called. */
+  #markForIndexes(handle: number): void {
+    if (this.#isIndexed() && isCollection(this.#keyspace.arena, handle)) this.#indexes.mark(handle);
+  }
+
+  #isIndexed(): boolean {
+    return this.#indexes.keyspace === this.#keyspace;
   }
 
   #hasHistory(): boolean {

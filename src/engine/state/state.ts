@@ -18,6 +18,7 @@ import { recordEtcdFlagStart } from "./eviction/unmarked-keys.ts";
 import { Expiry } from "./expiry.ts";
 import { History } from "./history/history.ts";
 import { RangeCountCache } from "./history/range-count-cache.ts";
+import { Indexes } from "./indexes/indexes.ts";
 import { Leases } from "./leases.ts";
 import { type LongArgument, LongArguments } from "./long-arguments/long-arguments.ts";
 import { Returns } from "./returns/returns.ts";
@@ -106,6 +107,8 @@ export class State {
   /** Function libraries, for FCALL. */
   readonly functions: Functions;
   readonly users: Users;
+  /** Search indexes. Only their definitions are replicated. */
+  readonly indexes: Indexes;
   /** The slots that this shard owns. */
   readonly shard: ShardState;
   /** Large command arguments that are split across log entries and have not fully arrived yet. */
@@ -163,6 +166,7 @@ export class State {
     this.settings = new StoredSettings(this.tables, this);
     this.functions = new Functions(this.tables, this);
     this.users = new Users(this.tables);
+    this.indexes = new Indexes(this);
     this.shard = new ShardState(this.tables, () => this.keyspaces[0]!, this);
     this.sessions = new Sessions(context, this, (id) => {
       this.users.sessionOwners.remove(id);
@@ -178,7 +182,7 @@ export class State {
   get residentBytes(): number {
     let bytes = this.pages.spareBytes + this.segments.spareBytes;
     bytes += this.sessions.residentBytes + this.accesses.residentBytes + this.tables.residentBytes;
-    bytes += this.longArguments.residentBytes + this.history.residentBytes;
+    bytes += this.longArguments.residentBytes + this.history.residentBytes + this.indexes.residentBytes;
     for (const keyspace of this.keyspaces) bytes += keyspace.residentBytes;
     return bytes + (this.image?.residentBytes ?? 0);
   }
@@ -193,7 +197,7 @@ export class State {
   /** Bytes of `residentBytes` that are free for new records: the gaps left by deleted ones. */
   get gapBytes(): number {
     let bytes = this.pages.spareBytes + this.tables.residentBytes - this.tables.usedBytes;
-    bytes += this.history.residentBytes - this.history.bytes;
+    bytes += this.history.residentBytes - this.history.bytes + this.indexes.gapBytes;
     for (const keyspace of this.keyspaces) bytes += keyspace.gapBytes;
     return bytes;
   }
@@ -337,13 +341,14 @@ export class State {
   /**
    * Does a few microseconds of background work in one keyspace: defragments its memory or builds its ordered
    * index. No reply depends on it. It runs with each write, and on the replication layer's timer tick in case
-   * there are no writes. Returns whether it found any work.
+   * there are no writes. Search indexes get about `indexSteps` to catch up. Returns whether it found any work.
    */
-  maintain(): boolean {
+  maintain(indexSteps: number = limits.indexStepsPerSlice): boolean {
     if (this.isWritingInSlices) return true;
     const hadGarbage = this.tables.compact();
     const hadCompacted = this.history.maintain();
-    return this.databases.maintain() || hadGarbage || hadCompacted;
+    const hadIndexed = !this.isInTransaction && this.indexes.maintain(indexSteps);
+    return this.databases.maintain() || hadGarbage || hadCompacted || hadIndexed;
   }
 
   /** Makes the changes of the running transaction permanent. */
@@ -512,6 +517,7 @@ export class State {
     this.growthLimit.reload();
     this.users.changes++;
     this.functions.reload();
+    this.indexes.definitions.reload();
     for (const keyspace of this.keyspaces) if (this.history.isKept(keyspace.db)) keyspace.orderKeys();
     this.settings.reload();
     this.shard.deferredExpiry.reload();

@@ -253,6 +253,7 @@ export type CommandGroup =
   | "geo"
   | "stream"
   | "json"
+  | "search"
   | "generic"
   | "transactions"
   | "pubsub"

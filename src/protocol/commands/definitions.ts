@@ -12,6 +12,7 @@ import { lockDefinitions } from "./families/lock.ts";
 import { orderedDefinitions } from "./families/ordered.ts";
 import { pubsubDefinitions } from "./families/pubsub.ts";
 import { scriptingDefinitions } from "./families/scripting.ts";
+import { searchDefinitions } from "./families/search.ts";
 import { serverDefinitions } from "./families/server.ts";
 import { sessionDefinitions } from "./families/session.ts";
 import { transactionsDefinitions } from "./families/transactions.ts";
@@ -38,6 +39,7 @@ export const commandDefinitions: readonly CommandDefinition[] = [
   ...geoDefinitions,
   ...streamDefinitions,
   ...jsonDefinitions,
+  ...searchDefinitions,
   ...genericDefinitions,
   ...orderedDefinitions,
   ...lockDefinitions,

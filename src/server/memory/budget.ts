@@ -95,6 +95,15 @@ export class MemoryBudget {
     return drainMarginBytes(this.#settings.maxmemoryBytes, this.#inherited.bytes);
   }
 
+  /**
+   * Whether search indexes must stop growing. The margin lets a member build them again in a store that writes had
+   * filled, and lets eviction follow a build.
+   */
+  get stopsIndexes(): boolean {
+    const { maxmemoryBytes } = this.#settings;
+    return maxmemoryBytes > 0 && this.assess().availableBytes < -maxmemoryBytes * indexMarginShare;
+  }
+
   /** Whether leases have used up their share of maxmemory. */
   get hasTooManyLeases(): boolean {
     return (
@@ -154,3 +163,5 @@ export class MemoryBudget {
  */
 const releaseStepsMin = 1_000;
 const bytesPerReleaseStep = 128;
+/** The fraction of maxmemory by which search indexes may exceed it. */
+const indexMarginShare = 1 / 32;

@@ -192,15 +192,25 @@ function flushall(x: Execution): void {
   if (!hasFlushMode(x)) return;
   x.work += stepsPerFlush;
   for (let db = 0; db < x.state.keyspaces.length; db++) if (!x.state.isReservedForEtcd(db)) clear(x, db);
-  if (!x.changed) x.state.changes.onEmptyFlush?.();
-  x.out.ok();
+  finishFlush(x, true);
 }
 
 function flushdb(x: Execution): void {
   if (!hasFlushMode(x)) return;
   clear(x, x.db);
   x.work += x.changed || !x.state.rules.accurateScriptCosts ? stepsPerFlush : stepsPerChange;
-  if (!x.changed) x.state.changes.onEmptyFlush?.();
+  finishFlush(x, x.db === 0);
+}
+
+/** As in Redis, flushing database 0 drops all search indexes, even if it has no keys. */
+function finishFlush(x: Execution, hasDatabase0: boolean): void {
+  const { changes, indexes } = x.state;
+  if (!x.changed) changes.onEmptyFlush?.();
+  for (const { name } of hasDatabase0 ? indexes.all : []) {
+    indexes.definitions.remove(name);
+    x.work += stepsPerChange;
+    x.changed = true;
+  }
   x.out.ok();
 }
 

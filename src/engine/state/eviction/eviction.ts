@@ -111,9 +111,14 @@ export class Eviction {
 
   /** Does one step that releases memory, in any database that has such work. Returns false if there is none, or if a write is running. */
   compact(): boolean {
-    const { isWritingInSlices, isInTransaction, keyspaces, tables, history } = this.#state;
+    const { isWritingInSlices, isInTransaction, keyspaces, tables, history, indexes } = this.#state;
     if (isWritingInSlices || isInTransaction) return false;
-    return history.maintain() || keyspaces.some((keyspace) => keyspace.compact()) || tables.compact();
+    return (
+      history.maintain() ||
+      keyspaces.some((keyspace) => keyspace.compact()) ||
+      tables.compact() ||
+      indexes.compact()
+    );
   }
 
   /** The bytes that `dropSpares` would release. */

@@ -72,6 +72,8 @@ export const tables = {
   returnTickets: 32,
   /** The elements that were recently put back into lists: ../returns/returned-elements.ts. */
   returnedElements: 33,
+  /** The definitions of search indexes: ../indexes/definitions.ts. */
+  searchIndexes: 34,
 } as const;
 export type Table = (typeof tables)[keyof typeof tables];
 

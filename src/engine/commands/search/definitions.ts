@@ -1,0 +1,124 @@
+import { limits } from "../../../base/limits.ts";
+import { Meter } from "../../../json/meter.ts";
+import { readFields } from "../../../search/analysis.ts";
+import { SearchError } from "../../../search/errors.ts";
+import type { Schema } from "../../../search/schema.ts";
+import { parseSchema } from "../../../search/syntax/schema.ts";
+import {
+  stepsPerChange,
+  stepsPerCompiledByte,
+  stepsPerElement,
+  stepsPerThrow,
+  stepsPerWalkedKey,
+} from "../../costs.ts";
+import { partlyWriting } from "../../etcd/partly-writing.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
+import type { Budget, Steps } from "../../executor/long/budget.ts";
+import { runJob } from "../../executor/long/runner.ts";
+import { isCovered, openDocument } from "../../indexes/key-documents.ts";
+import { KeyQueue } from "../../indexes/key-queue.ts";
+import type { IndexDefinition } from "../../state/indexes/definitions.ts";
+import { readKeyOf } from "../../storage/memory/record-key.ts";
+import { Span } from "../../storage/trees/item.ts";
+import { introducedIn } from "../../version.ts";
+import { syntaxError } from "../shared/errors.ts";
+import { removeRecord } from "../shared/values.ts";
+import { findIndex, orReject, wordsAfterName } from "./handler.ts";
+
+const since = introducedIn.searchIndexes;
+
+/** The commands that change or list the definitions of indexes. They never read the content. */
+export const indexDefinitionCommands: EngineCommands = {
+  "ft.create": { run: create, since, allocates: "elements", event: "none" },
+  "ft.dropindex": { run: drop, since, allocates: "none", event: ["generic", "del"] },
+  "ft._list": { run: list, since, allocates: "none", event: "none" },
+};
+
+function create(x: Execution): void {
+  const { args, state, out } = x;
+  const { definitions } = state.indexes;
+  if (x.db !== 0) out.error("Cannot create index on db != 0");
+  else if (findIndex(x) !== undefined) out.error("Index already exists");
+  else if (args.lengthOf(1) > limits.searchNameBytesMax)
+    out.error(`TOO_LARGE the name of an index may have ${limits.searchNameBytesMax} bytes`);
+  else if (definitions.size >= limits.searchIndexesMax)
+    out.error(
+      `TOO_LARGE there may be ${limits.searchIndexesMax} indexes: drop one, or let several share a TAG field`,
+    );
+  else {
+    const words = wordsAfterName(x);
+    x.work += (args.to - args.from) * stepsPerCompiledByte;
+    const schema = orReject(x, () => parseSchema(words));
+    if (schema === undefined) return;
+    definitions.add({ name: args.text(1), words, revision: state.context.revision, schema });
+    x.changed = true;
+    out.ok();
+  }
+}
+
+function list({ state, db, out }: Execution): void {
+  const all = db === 0 ? state.indexes.all : [];
+  out.set(all.length);
+  for (const { name } of all) out.bulkText(name);
+}
+
+function drop(x: Execution): void {
+  const { args, keyspace, out } = x;
+  const definition = findIndex(x);
+  if (args.count > 3 || (args.count === 3 && !args.is(2, "dd"))) out.error(syntaxError);
+  else if (definition === undefined) out.error("Unknown Index name");
+  else if (args.count === 2) finishDrop(x, definition);
+  else
+    runJob(x, {
+      isolation: "write",
+      elements: keyspace.records,
+      bytes: keyspace.usedBytes,
+      *steps(own, budget) {
+        const keys = yield* findDocuments(own, budget, definition.schema);
+        const removal = removeKeys(own, budget, keys);
+        // Only a job in slices has its own execution, and lets reads run before it ends.
+        yield* own === x ? removal : partlyWriting(own.state, 1, removal);
+        finishDrop(own, definition);
+      },
+    });
+}
+
+function finishDrop(x: Execution, { name }: IndexDefinition): void {
+  x.state.indexes.definitions.remove(name);
+  x.changed = true;
+  x.out.ok();
+}
+
+/** Walks the keys, because the content differs between members. As in Redis, a key with a field of the wrong type is no document. */
+function* findDocuments(x: Execution, budget: Budget, schema: Schema): Steps<KeyQueue> {
+  const { keyspace } = x;
+  const keys = new KeyQueue();
+  const visit = (handle: number): void => {
+    x.work += stepsPerWalkedKey + schema.prefixes.length * stepsPerElement;
+    if (!isCovered(keyspace, handle, schema) || !keyspace.isLive(handle)) return;
+    const meter = new Meter();
+    try {
+      readFields(schema, openDocument(keyspace, handle), meter);
+      keys.push(readKeyOf(keyspace.arena, handle, key));
+    } catch (error) {
+      if (!(error instanceof SearchError)) throw error;
+      x.work += stepsPerThrow;
+    }
+    x.work += meter.steps;
+  };
+  for (let cursor = 0; cursor >= 0; cursor = keyspace.walk(cursor, keysPerCheck, visit))
+    if (budget.isSpent()) yield;
+  return keys;
+}
+
+function* removeKeys(x: Execution, budget: Budget, keys: KeyQueue): Steps {
+  while (keys.count > 0) {
+    const { bytes, from, to } = keys.shift(key);
+    removeRecord(x, x.keyspace.locate(bytes, from, to));
+    if (budget.spend(stepsPerChange + to - from)) yield;
+  }
+}
+
+const keysPerCheck = 4;
+const key = new Span();

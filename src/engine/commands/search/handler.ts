@@ -1,0 +1,40 @@
+import { KvorumError } from "../../../base/errors.ts";
+import { SearchError } from "../../../search/errors.ts";
+import { stepsPerThrow } from "../../costs.ts";
+import { refusesWork } from "../../executor/command-work.ts";
+import type { Execution } from "../../executor/execution.ts";
+import type { IndexDefinition } from "../../state/indexes/definitions.ts";
+
+/** Calls `run`. If it throws SearchError or KvorumError, that error replaces what it has replied, and the result is undefined. */
+export function orReject<Result>(x: Execution, run: () => Result): Result | undefined {
+  const start = x.out.length;
+  try {
+    return run();
+  } catch (error) {
+    if (!(error instanceof SearchError || error instanceof KvorumError)) throw error;
+    x.extraWork += stepsPerThrow;
+    x.out.truncate(start);
+    if (!refusesWork(x, 0))
+      x.out.error(error instanceof KvorumError ? `${error.code} ${error.message}` : error.message);
+    return undefined;
+  }
+}
+
+/** Returns the index that argument 1 names. Only database 0 has indexes. */
+export function findIndex({ state, args, db }: Execution): IndexDefinition | undefined {
+  return db === 0 ? state.indexes.find(args.text(1)) : undefined;
+}
+
+/** Like `findIndex`, but replies with an error if there is none. */
+export function requireIndex(x: Execution): IndexDefinition | undefined {
+  const definition = findIndex(x);
+  if (definition === undefined) x.out.error(`${x.args.text(1)}: no such index`);
+  return definition;
+}
+
+/** Returns the arguments after the name of the index. */
+export function wordsAfterName({ args }: Execution): string[] {
+  const words: string[] = [];
+  for (let i = 2; i < args.count; i++) words.push(args.text(i));
+  return words;
+}

@@ -1,0 +1,121 @@
+import { KvorumError } from "../../../base/errors.ts";
+import { limits } from "../../../base/limits.ts";
+import type { Arguments } from "../../../protocol/arguments.ts";
+import { evaluate } from "../../../search/evaluation/evaluate.ts";
+import type { Request } from "../../../search/query.ts";
+import { writeInfo } from "../../../search/replies/info.ts";
+import { writeResults } from "../../../search/replies/results.ts";
+import { parseRequest } from "../../../search/syntax/request.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
+import { runJob } from "../../executor/long/runner.ts";
+import { isCovered } from "../../indexes/key-documents.ts";
+import type { SearchIndex } from "../../indexes/search-index.ts";
+import type { IndexDefinition } from "../../state/indexes/definitions.ts";
+import type { State } from "../../state/state.ts";
+import { introducedIn } from "../../version.ts";
+import { meterOf } from "../json/execute.ts";
+import { orReject, requireIndex, wordsAfterName } from "./handler.ts";
+
+const read = { since: introducedIn.searchIndexes, allocates: "none", event: "none", isLongRequest } as const;
+
+/** The commands that read the content of an index. It is not replicated, so no transaction or script may contain them. */
+export const searchCommands: EngineCommands = {
+  "ft.search": { ...read, run: search },
+  "ft.info": { ...read, run: info },
+};
+
+function isLongRequest({ indexes }: State, args: Arguments): boolean {
+  const definition = indexes.find(args.text(1));
+  return definition !== undefined && indexes.statisticsOf(definition).progress < 1;
+}
+
+function search(x: Execution): void {
+  const definition = requireIndex(x);
+  const request = definition && orReject(x, () => parseRequest(wordsAfterName(x), definition.schema));
+  if (definition === undefined || request === undefined) return;
+  let markSteps = limits.indexStepsPerSlice;
+  inSlices(x, definition, (own, index) => {
+    const readiness = own.state.indexes.catchUp(index, markSteps);
+    if (readiness === "paused") own.out.error(pausedBuild);
+    else if (readiness === "ready") orReject(own, () => answer(own, index, request));
+    // Longer slices ensure that writers cannot keep the index behind forever.
+    else if (index.isBuilt) markSteps += limits.indexStepsPerSlice;
+    return readiness !== "behind";
+  });
+}
+
+/** Evaluates a query and replies, in one step, so that both see the same keys. */
+function answer(x: Execution, searched: SearchIndex, request: Request): void {
+  if (x.state.context.metOverdue) return;
+  const index = searched.reader();
+  const meter = meterOf(x);
+  let bytesLeft = Math.min(x.state.limits.workingBytesMax, limits.searchHeapBytesMax);
+  const hold = (bytes: number): void => {
+    bytesLeft -= bytes;
+    if (bytesLeft < 0)
+      throw new KvorumError(
+        "TOO_LARGE",
+        "FT.SEARCH needs too much memory: use a lower LIMIT or a narrower query",
+      );
+  };
+  try {
+    const results = evaluate({ index, meter, hold }, searched.schema, request);
+    writeResults(x.out, request, results, (key) => index.open(key), meter);
+  } finally {
+    x.work += meter.steps;
+  }
+}
+
+/**
+ * FT.INFO does not wait for a build, whose progress it reports. Applications number new keys from `num_docs`, so it counts
+ * the keys that the build has not reached yet.
+ */
+function info(x: Execution): void {
+  const definition = requireIndex(x);
+  if (definition === undefined) return;
+  const { indexes } = x.state;
+  let markSteps = 0;
+  let counted: { documents: number; cursor: number } | undefined;
+  inSlices(x, definition, (own, index) => {
+    if (counted === undefined) {
+      markSteps += limits.indexStepsPerSlice;
+      indexes.catchUp(index, markSteps);
+      if (index.marks.count > 0) return false;
+      counted = { documents: index.statistics.documents, cursor: index.isBuilt ? -1 : index.cursor };
+    }
+    const count = counted;
+    const { keyspace } = own;
+    if (count.cursor >= 0)
+      count.cursor = keyspace.walk(count.cursor, limits.keysPerSlice, (handle) => {
+        if (isCovered(keyspace, handle, index.schema) && keyspace.isLive(handle)) count.documents++;
+      });
+    if (count.cursor >= 0) return false;
+    const statistics = { ...indexes.statisticsOf(definition), documents: count.documents };
+    writeInfo(own.out, definition.name, definition.schema, statistics);
+    return true;
+  });
+}
+
+/** Calls `slice` until it has replied and returns true. Other commands execute between the calls. */
+function inSlices(
+  x: Execution,
+  definition: IndexDefinition,
+  slice: (x: Execution, index: SearchIndex) => boolean,
+): void {
+  const { indexes } = x.state;
+  const { name, revision } = definition;
+  if (slice(x, indexes.open(definition)) || x.state.context.metOverdue) return;
+  runJob(x, {
+    isolation: "none",
+    elements: Number.POSITIVE_INFINITY,
+    *steps(own) {
+      for (; indexes.find(name)?.revision === revision; yield)
+        if (slice(own, indexes.open(definition))) return;
+      own.out.error(`${name}: no such index`);
+    },
+  });
+}
+
+const pausedBuild =
+  "OOM the index is incomplete, because its build has paused at 'maxmemory': free memory, raise the limit, or drop the index";

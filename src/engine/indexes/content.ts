@@ -1,0 +1,186 @@
+import { type Analysis, sortTextOf } from "../../search/analysis.ts";
+import { cellOf } from "../../search/evaluation/locations.ts";
+import { spaceOf, spaces } from "../../search/evaluation/reader.ts";
+import type { Field, Schema } from "../../search/schema.ts";
+import { storedVectors } from "../../search/vectors/distance.ts";
+import { Span } from "../storage/trees/item.ts";
+import {
+  Documents,
+  entryWords,
+  failed,
+  payloadWords,
+  positionAt,
+  type Section,
+  type Version,
+} from "./documents.ts";
+import { EntryList } from "./entry-list.ts";
+import type { Memory } from "./named-records.ts";
+import { OrderedEntries } from "./ordered-entries.ts";
+import { Terms } from "./terms.ts";
+
+/** The data structures of one index, and their changes when a document is added, replaced or removed. See README.md. */
+export class Content {
+  readonly documents: Documents;
+  readonly terms: Terms;
+  readonly ordered: OrderedEntries;
+  /** The documents that could not be indexed. They have records, but no entries. */
+  failures = 0;
+  /** The sums over all documents. */
+  totalLength = 0;
+  entryCount = 0;
+  vectorBytes = 0;
+  readonly #fields: readonly Field[];
+
+  constructor(memory: Memory, { fields }: Schema) {
+    this.documents = new Documents(memory);
+    this.ordered = new OrderedEntries(memory);
+    this.terms = new Terms(memory, this.ordered);
+    this.#fields = fields;
+  }
+
+  get residentBytes(): number {
+    return (
+      this.documents.records.residentBytes + this.terms.records.residentBytes + this.ordered.residentBytes
+    );
+  }
+
+  get gapBytes(): number {
+    return this.documents.records.gapBytes + this.terms.records.gapBytes + this.ordered.gapBytes;
+  }
+
+  /**
+   * Adds a document, or replaces the one with the ID `known`. `hash` is that of the key in `Documents.records`. Without
+   * an analysis, the document has failed.
+   */
+  put(known: number, key: Span, hash: number, version: Version, analysis: Analysis | undefined): void {
+    const { documents } = this;
+    if (analysis !== undefined) this.#collectTerms(analysis);
+    const entryCount = list.finish();
+    const sections = analysis === undefined ? [] : this.#sectionsOf(analysis);
+    const id = known || documents.add(key, hash, payloadWords(entryCount, sections));
+    if (known !== 0) this.#count(id, -1);
+    this.#replaceTerms(id, entryCount);
+    this.#replaceValues(id, analysis);
+    documents.write(id, version, analysis?.length ?? failed, list.entries, entryCount, sections);
+    this.#count(id, 1);
+    list.clear();
+  }
+
+  remove(id: number): void {
+    this.#count(id, -1);
+    this.#replaceTerms(id, 0);
+    this.#replaceValues(id, undefined);
+    this.documents.records.remove(id);
+  }
+
+  /** Does one step that releases memory. Returns false if there is no such work. */
+  compact(): boolean {
+    return this.documents.records.compact() || this.terms.records.compact() || this.ordered.compact();
+  }
+
+  clear(): void {
+    this.documents.records.clear();
+    this.terms.records.clear();
+    this.ordered.clear();
+  }
+
+  #count(id: number, sign: 1 | -1): void {
+    const length = this.documents.lengthOf(id);
+    if (length === failed) this.failures += sign;
+    else this.totalLength += sign * length;
+    this.entryCount += sign * this.documents.entryCountOf(id);
+  }
+
+  #collectTerms({ values, tokens }: Analysis): void {
+    const { terms } = this;
+    for (const field of this.#fields) {
+      const { id } = field;
+      if (field.indexesMissing && values[id] === undefined)
+        list.add(terms.intern(spaces.missing, String(id)), id);
+      const space = field.type === "TEXT" ? spaces.words : spaceOf(field);
+      const isStemmed = field.type === "TEXT" && field.isStemmed;
+      for (const token of tokens[id]!) {
+        const term = terms.intern(space, token);
+        list.add(term, id);
+        const stem = isStemmed ? terms.stemOf(term, token) : term;
+        if (stem !== term) list.add(stem, id);
+      }
+    }
+  }
+
+  #sectionsOf({ values }: Analysis): Section[] {
+    const sections: Section[] = [];
+    for (const field of this.#fields) {
+      const own = values[field.id];
+      if (own === undefined) continue;
+      const { numbers } = own;
+      let value: Section["value"] | undefined;
+      if (numbers.length === 0) value = field.isSortable ? sortTextOf(field, own) : undefined;
+      else value = field.type === "VECTOR" ? storedVectors(field, numbers as Float32Array) : numbers;
+      if (value !== undefined) sections.push({ field: field.id, value });
+    }
+    return sections;
+  }
+
+  /** Moves a document from its stored terms to the first `count` entries of `list`, and fills in their positions. */
+  #replaceTerms(id: number, count: number): void {
+    const { documents, terms } = this;
+    const { entries } = list;
+    const stored = documents.records.wordsOf(id);
+    let old = documents.entriesOf(id);
+    const oldEnd = old + documents.entryCountOf(id) * entryWords;
+    const end = count * entryWords;
+    for (let at = 0; at < end || old < oldEnd; ) {
+      const before = old < oldEnd ? stored[old]! : afterAllTerms;
+      const after = at < end ? entries[at]! : afterAllTerms;
+      if (before < after) {
+        const position = stored[old + positionAt]!;
+        const moved = terms.removeDocument(before, position);
+        if (moved !== 0) documents.setPosition(moved, before, position);
+      } else
+        entries[at + positionAt] =
+          before === after ? stored[old + positionAt]! : terms.addDocument(after, id);
+      const term = Math.min(before, after);
+      while (old < oldEnd && stored[old] === term) old += entryWords;
+      while (at < end && entries[at] === term) at += entryWords;
+    }
+  }
+
+  /** Moves a document from its stored numbers and locations to those of an analysis, and counts its vectors. */
+  #replaceValues(id: number, analysis: Analysis | undefined): void {
+    for (const field of this.#fields) {
+      if (field.type === "TEXT" || field.type === "TAG") continue;
+      const stored = this.documents.readSection(id, field.id, section);
+      const numbers = analysis?.values[field.id]?.numbers ?? noNumbers;
+      if (field.type === "VECTOR") this.vectorBytes += 4 * numbers.length - (stored?.length ?? 0);
+      else if (field.isIndexed) this.#replaceNumbers(id, field, numbersIn(stored), numbers);
+    }
+  }
+
+  #replaceNumbers(id: number, field: Field, before: ArrayLike<number>, after: ArrayLike<number>): void {
+    let equal = 0;
+    while (equal < before.length && before[equal] === after[equal]) equal++;
+    if (equal === before.length && equal === after.length) return;
+    const step = field.type === "GEO" ? 2 : 1;
+    for (let i = 0; i < before.length; i += step)
+      this.ordered.remove(spaceOf(field), valueAt(field, before, i), id);
+    for (let i = 0; i < after.length; i += step)
+      this.ordered.add(spaceOf(field), valueAt(field, after, i), id);
+  }
+}
+
+function valueAt({ type }: Field, numbers: ArrayLike<number>, at: number): number {
+  return type === "GEO" ? cellOf(numbers[at]!, numbers[at + 1]!) : numbers[at]!;
+}
+
+function numbersIn(stored: Span | undefined): readonly number[] {
+  if (stored === undefined) return noNumbers;
+  const numbers: number[] = [];
+  for (let at = stored.from; at < stored.to; at += 8) numbers.push(stored.view.getFloat64(at, true));
+  return numbers;
+}
+
+const afterAllTerms = 2 ** 30 - 1;
+const noNumbers: readonly number[] = [];
+const list = new EntryList();
+const section = new Span();

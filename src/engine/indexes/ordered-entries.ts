@@ -1,0 +1,113 @@
+import { Item, type Shape, Span } from "../storage/trees/item.ts";
+import { setScore } from "../storage/trees/scores.ts";
+import { SideTree } from "../storage/trees/side-tree.ts";
+import type { Tree } from "../storage/trees/tree.ts";
+import type { Memory } from "./named-records.ts";
+
+/** The most bytes of a text that an entry holds. */
+export const orderedBytesMax = 32;
+
+/**
+ * Entries of a space, a value and an ID, in that order, in a counted B+ tree. It finds terms by a prefix and documents by
+ * a range of numbers, and counts both without visiting them. A value is a number, or the beginning of a text.
+ */
+export class OrderedEntries {
+  readonly #side: SideTree;
+  readonly #tree: Tree;
+
+  constructor({ pages, context }: Memory) {
+    this.#side = new SideTree(pages, shape, context);
+    this.#tree = this.#side.tree;
+  }
+
+  get residentBytes(): number {
+    return this.#side.residentBytes;
+  }
+
+  get gapBytes(): number {
+    return this.#side.residentBytes - this.#side.usedBytes;
+  }
+
+  /** Adds an entry, unless it exists. */
+  add(space: number, value: Value, id: number): void {
+    if (!this.#tree.seek(entryOf(space, value, id))) this.#tree.insert(item);
+  }
+
+  /** Removes an entry, if it exists. */
+  remove(space: number, value: Value, id: number): void {
+    if (this.#tree.seek(entryOf(space, value, id))) this.#tree.remove();
+  }
+
+  /** Counts the entries from `min` to `max`. A text as `max` includes all that begin with it. */
+  count(space: number, min: Value, max: Value): number {
+    if (this.#tree.count === 0) return 0;
+    const end = this.#rankOf(space, max, afterAll.length);
+    return Math.max(0, end - this.#rankOf(space, min, 0));
+  }
+
+  /** Visits the entries that `count` counts, with the bytes of their values. `visit` must not use this object. */
+  forEach(space: number, min: Value, max: Value, visit: (id: number, value: Span) => void): void {
+    const tree = this.#tree;
+    // Counting leaves the cursor on the first entry.
+    for (let left = this.count(space, min, max); left > 0; left--) {
+      tree.settle();
+      const { leaf } = tree;
+      leaf.readKey(leaf.at, found);
+      leaf.forward();
+      found.to -= 4;
+      visit(found.view.getInt32(found.to), found);
+    }
+  }
+
+  compact(): boolean {
+    return this.#side.compact();
+  }
+
+  clear(): void {
+    this.#side.clear();
+  }
+
+  #rankOf(space: number, value: Value, padding: number): number {
+    const length = writeValue(value);
+    if (padding > 0) key.set(afterAll, length);
+    this.#tree.seek(itemOf(space, length + padding));
+    return this.#tree.rank;
+  }
+}
+
+type Value = number | string;
+
+function entryOf(space: number, value: Value, id: number): Item {
+  const length = writeValue(value);
+  keyView.setInt32(length, id);
+  return itemOf(space, length + 4);
+}
+
+function itemOf(space: number, length: number): Item {
+  item.high = space;
+  item.key.set(key, 0, length, keyView);
+  return item;
+}
+
+/** Writes a value to `key` so that bytes compare like values, and returns its length. */
+function writeValue(value: Value): number {
+  if (typeof value === "string") {
+    const length = Math.min(value.length, orderedBytesMax);
+    for (let i = 0; i < length; i++) key[i] = value.charCodeAt(i);
+    return length;
+  }
+  // Adding 0 turns -0 into 0.
+  setScore(score, value + 0);
+  keyView.setInt32(0, score.high ^ 0x80000000);
+  keyView.setInt32(4, score.low);
+  return 8;
+}
+
+const shape: Shape = { prefixBytes: 4, isValued: false };
+/** Sorts after the rest of any entry. */
+const afterAll = Buffer.alloc(orderedBytesMax + 4, 0xff);
+const key = Buffer.alloc(orderedBytesMax + afterAll.length);
+const keyView = new DataView(key.buffer, key.byteOffset, key.length);
+const item = new Item();
+const score = new Item();
+const found = new Span();

@@ -1,0 +1,202 @@
+import { Meter } from "../../json/meter.ts";
+import { type Analysis, analyze } from "../../search/analysis.ts";
+import { SearchError } from "../../search/errors.ts";
+import type { IndexReader } from "../../search/evaluation/reader.ts";
+import type { IndexStatistics } from "../../search/replies/info.ts";
+import type { Schema } from "../../search/schema.ts";
+import { checkOverdueFields, forEachDueIndirectly } from "../storage/keys/expired-keys.ts";
+import { countDueFields } from "../storage/keys/expiring-hashes.ts";
+import type { Keyspace } from "../storage/keys/keyspace.ts";
+import { modifiedOf } from "../storage/memory/record.ts";
+import { readKeyOf } from "../storage/memory/record-key.ts";
+import { classes } from "../storage/memory/size-classes.ts";
+import { mayHaveFieldTtls } from "../storage/trees/head.ts";
+import { Span } from "../storage/trees/item.ts";
+import { Content } from "./content.ts";
+import { ContentReader } from "./content-reader.ts";
+import type { Version } from "./documents.ts";
+import { hasKeyType, isCovered, openDocument } from "./key-documents.ts";
+import { KeyQueue } from "./key-queue.ts";
+import type { Memory } from "./named-records.ts";
+
+/**
+ * Keeps the content of one index up to date with a keyspace. Writes only mark keys, and the content catches up later.
+ * Only `marks` may be used while a write is uncommitted, because a rollback marks nothing.
+ *
+ * The index is built by a cursor that visits the keys in hash order:
+ *
+ *     hash   0 ───────────────────── cursor ───────────────────── 2^31
+ *              indexed or marked       │  indexed when the cursor gets there
+ */
+export class SearchIndex {
+  readonly schema: Schema;
+  /** The keys that may have changed since they were indexed. */
+  readonly marks: KeyQueue = new KeyQueue();
+  /** The hash from which the build continues, or Infinity when it is complete. */
+  cursor = 0;
+  readonly #keyspace: Keyspace;
+  readonly #memory: Memory;
+  readonly #content: Content;
+  #lastFailure: IndexStatistics["lastFailure"];
+  /** The estimated CPU time of the running slice, in the steps of costs.ts. */
+  #steps = 0;
+
+  constructor(schema: Schema, keyspace: Keyspace, memory: Memory) {
+    this.schema = schema;
+    this.#keyspace = keyspace;
+    this.#memory = memory;
+    this.#content = new Content(memory, schema);
+  }
+
+  get isBuilt(): boolean {
+    return this.cursor === Number.POSITIVE_INFINITY;
+  }
+
+  get residentBytes(): number {
+    return this.#content.residentBytes + this.marks.residentBytes;
+  }
+
+  get gapBytes(): number {
+    return this.#content.gapBytes;
+  }
+
+  get statistics(): Omit<IndexStatistics, "isPaused"> {
+    const { documents, terms, entryCount, vectorBytes, failures } = this.#content;
+    return {
+      documents: documents.records.size - failures,
+      terms: terms.records.size,
+      records: entryCount,
+      bytes: this.residentBytes - this.gapBytes,
+      vectorBytes,
+      failures,
+      lastFailure: this.#lastFailure,
+      progress: Math.min(1, this.cursor / 2 ** 31),
+    };
+  }
+
+  /** Returns a reader for one query. The index must be built, and have no marks. */
+  reader(): IndexReader {
+    return new ContentReader(this.#content, this.#keyspace);
+  }
+
+  /**
+   * Processes marks for about `steps`, and returns the steps used. Without `mayGrow`, a new document is left to the
+   * build, which makes the index incomplete.
+   */
+  processMarks(steps: number, mayGrow: boolean): number {
+    const keyspace = this.#keyspace;
+    for (this.#steps = 0; this.marks.count > 0 && this.#steps < steps; this.#steps += stepsPerKey) {
+      const { bytes, from, to } = this.marks.shift(key);
+      const handle = keyspace.peek(bytes, from, to);
+      const isDocument = handle !== 0 && hasKeyType(keyspace, handle, this.schema);
+      const isAhead = isDocument && !this.isBuilt && keyspace.hashOf(handle) >= this.cursor;
+      this.#refresh(isDocument && !isAhead ? handle : 0, mayGrow);
+    }
+    return this.#steps;
+  }
+
+  /** Continues the build for about `steps`. */
+  build(steps: number): void {
+    const keyspace = this.#keyspace;
+    const visit = (handle: number): void => {
+      this.#steps += stepsPerKey;
+      if (!isCovered(keyspace, handle, this.schema) || !keyspace.isLive(handle)) return;
+      readKeyOf(keyspace.arena, handle, key);
+      this.#refresh(handle, true);
+    };
+    for (this.#steps = 0; !this.isBuilt && this.#steps < steps && this.#hasPages; ) {
+      const from = this.cursor;
+      // A visit lowers the cursor if its document does not fit.
+      this.cursor = Number.POSITIVE_INFINITY;
+      const next = keyspace.walk(from, keysPerCheck, visit);
+      if (next >= 0) this.cursor = Math.min(this.cursor, next);
+    }
+  }
+
+  /**
+   * Marks the documents that have expired or lost fields, although no log entry has removed those yet. Sets `metOverdue`
+   * for one that only a read's estimate of the time has expired.
+   */
+  markExpired(): void {
+    const keyspace = this.#keyspace;
+    const { documents } = this.#content;
+    const visit = (handle: number): void => {
+      if (!isCovered(keyspace, handle, this.schema)) return;
+      checkOverdueFields(keyspace, handle);
+      const isLive = keyspace.isLive(handle);
+      const id = documents.records.find(readKeyOf(keyspace.arena, handle, key));
+      if (id !== 0 && !(isLive && documents.hasVersion(id, this.#versionOf(handle)))) this.marks.push(key);
+    };
+    keyspace.deadlines.countUpTo(keyspace.context.estimate, Number.POSITIVE_INFINITY, visit);
+    forEachDueIndirectly(keyspace, Number.POSITIVE_INFINITY, visit);
+  }
+
+  /** Does one step that releases memory. Returns false if there is no such work. */
+  compact(): boolean {
+    return this.#hasPages && this.#content.compact();
+  }
+
+  /** Releases all memory. The index cannot be used afterwards. */
+  close(): void {
+    this.#content.clear();
+  }
+
+  /** Makes the document of `key` equal to the record `handle`, or removes it if that is 0. */
+  #refresh(handle: number, mayGrow: boolean): void {
+    const content = this.#content;
+    const { documents } = content;
+    const hash = documents.records.hash(key);
+    const id = documents.records.find(key, hash);
+    const version = handle === 0 ? undefined : this.#versionOf(handle);
+    if (version !== undefined && id !== 0 && documents.hasVersion(id, version)) return;
+    if (id !== 0) this.#steps += documents.entryCountOf(id) * stepsPerToken;
+    if (version !== undefined && (mayGrow || id !== 0) && this.#hasPages) {
+      content.put(id, key, hash, version, this.#analyze(handle));
+      return;
+    }
+    if (id !== 0) content.remove(id);
+    if (handle !== 0) this.cursor = Math.min(this.cursor, this.#keyspace.hashOf(handle));
+  }
+
+  #analyze(handle: number): Analysis | undefined {
+    const meter = new Meter();
+    try {
+      const analysis = analyze(this.schema, openDocument(this.#keyspace, handle), meter);
+      for (const tokens of analysis.tokens) this.#steps += (1 + tokens.length) * stepsPerToken;
+      return analysis;
+    } catch (error) {
+      if (!(error instanceof SearchError)) throw error;
+      this.#lastFailure = { key: key.bytes.toString("latin1", key.from, key.to), error: error.message };
+      this.#steps += stepsPerFailure;
+      return undefined;
+    } finally {
+      this.#steps += meter.steps;
+    }
+  }
+
+  #versionOf(handle: number): Version {
+    const keyspace = this.#keyspace;
+    const { arena, context, expiring } = keyspace;
+    const hasDueFields = expiring.earliest <= context.now && mayHaveFieldTtls(arena, handle);
+    return {
+      revision: modifiedOf(arena, handle),
+      expiredFields: hasDueFields ? countDueFields(keyspace, handle, context.now) : 0,
+    };
+  }
+
+  /** Whether the page numbers suffice for any document. */
+  get #hasPages(): boolean {
+    return hasPagesForDocument(this.#memory);
+  }
+}
+
+/** Whether every arena can still open a page for each size class that one document may need. */
+export function hasPagesForDocument({ pages }: Pick<Memory, "pages">): boolean {
+  return pages.leastLeft > 2 * classes;
+}
+
+const stepsPerKey = 250;
+const stepsPerToken = 250;
+const stepsPerFailure = 5_000;
+const keysPerCheck = 4;
+const key = new Span();

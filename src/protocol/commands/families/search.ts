@@ -1,0 +1,62 @@
+import type { CommandDefinition } from "../definition.ts";
+import { family } from "../family.ts";
+
+const common = {
+  // The first release of Redis with search built in.
+  since: "8.0.0",
+  reaches: "nothing",
+  sharding: { scope: "home" },
+} as const;
+/** The content of an index is local to a member, so nothing that is replicated may read it. */
+const readsContent = { ...common, flags: ["readonly", "noscript", "no_multi"] } as const;
+
+/** Commands for search indexes. */
+export const searchDefinitions: readonly CommandDefinition[] = family("search", [
+  {
+    ...common,
+    name: "ft.create",
+    arity: -5,
+    flags: ["write", "denyoom"],
+    cost: "request",
+    summary: "Creates a search index of the hashes or JSON documents with a prefix",
+    complexity: "O(F) where F is the number of fields. The index is built in the background",
+    syntax:
+      "index [ON HASH | JSON] [PREFIX count prefix [prefix ...]] [SCORE score] [STOPWORDS count [word ...]] SCHEMA field [field ...]",
+  },
+  {
+    ...readsContent,
+    name: "ft.search",
+    arity: -3,
+    summary: "Returns the documents of a search index that match a query",
+    complexity: "O(N) where N is the number of documents that match the most selective condition",
+    syntax:
+      "index query [NOCONTENT] [VERBATIM] [WITHSCORES] [RETURN count identifier [identifier ...]] [SORTBY field [ASC | DESC]] [LIMIT offset count] [SCORER scorer] [PARAMS count name value [name value ...]] [DIALECT dialect]",
+  },
+  {
+    ...readsContent,
+    name: "ft.info",
+    arity: 2,
+    summary: "Returns the definition, size and progress of a search index",
+    complexity: "O(1), or O(N) where N is the number of keys while the index is being built",
+    syntax: "index",
+  },
+  {
+    ...common,
+    name: "ft._list",
+    arity: 1,
+    flags: ["readonly"],
+    summary: "Returns the names of all search indexes",
+    complexity: "O(N) where N is the number of indexes",
+  },
+  {
+    ...common,
+    name: "ft.dropindex",
+    arity: -2,
+    flags: ["write"],
+    cost: "data",
+    growth: "none",
+    summary: "Deletes a search index, and with DD its documents",
+    complexity: "O(1), or with DD O(N) where N is the number of keys in the database",
+    syntax: "index [DD]",
+  },
+]);
