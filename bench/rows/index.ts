@@ -38,6 +38,7 @@ import { reconnect } from "./reconnect.ts";
 import { recovery } from "./recovery.ts";
 import { rest } from "./rest.ts";
 import { sameGuarantee } from "./same-guarantee.ts";
+import { search } from "./search.ts";
 import { forwarded, shardMerge, shards } from "./shards.ts";
 import { starved } from "./starved.ts";
 import { transfer } from "./transfer.ts";
@@ -56,6 +57,7 @@ export const rows: readonly Row[] = [
   queues,
   rateLimiter,
   json,
+  search,
   rest,
   bulk,
   memoryPerKey,
