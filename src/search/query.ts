@@ -6,7 +6,7 @@ export interface Request {
   readonly query: Query;
   /** Set for KNN, which keeps only the nearest matches of `query`. */
   readonly nearest: Nearest | undefined;
-  /** Undefined for the default order, which is by descending score. */
+  /** Undefined for the default order, which is by the distance of `nearest`, or else by descending score. */
   readonly sort: Sort | undefined;
   readonly offset: number;
   readonly limit: number;

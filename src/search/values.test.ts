@@ -143,7 +143,7 @@ test("each element of a JSON vector is its double rounded to float32", () => {
 });
 
 test("a field has a limited size and number of values", () => {
-  using _ = lowerLimits({ searchFieldBytesMax: 4, searchValuesMax: 3 });
+  using _ = lowerLimits({ searchDocumentBytesMax: 4, searchValuesMax: 3 });
   checkHash("TEXT", [
     ["abcd", ["abcd"]],
     ["abcde", /may have 4 bytes/],

@@ -14,10 +14,10 @@ export function evaluate(context: Context, schema: Schema, request: Request): Re
   const ranking = new Ranking(context, limit === 0 ? 0 : offset + limit, sort?.isDescending === true);
   const sortValueOf = sort && limit > 0 ? sortValues(context, sort) : undefined;
   let total = 0;
-  const add = (id: number, rawScore: number): void => {
+  const add = (id: number, rawScore: number, distance?: RankValue): void => {
     const score = rawScore * schema.score || 0;
     total++;
-    ranking.add(id, score, sortValueOf === undefined ? -score : sortValueOf(id));
+    ranking.add(id, score, sortValueOf === undefined ? (distance ?? -score) : sortValueOf(id));
   };
   if (nearest === undefined) forEachMatch(context, condition, add);
   else {
@@ -27,7 +27,7 @@ export function evaluate(context: Context, schema: Schema, request: Request): Re
       const distance = distanceOf(id);
       if (distance !== undefined) neighbors.add(id, score, distance);
     });
-    for (const { id, score } of neighbors.sorted()) add(id, score);
+    for (const { id, score, value } of neighbors.sorted()) add(id, score, value);
   }
   const measures = request.distances.map((distance) => [distance, measuring(context, distance)] as const);
   const hits = ranking
