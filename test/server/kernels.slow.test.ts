@@ -26,8 +26,17 @@ test("members agree with WebAssembly, without it, and with a limited address spa
   await cluster.call("n1", "PFADD", "visitors", ...Array.from({ length: 3_000 }, (_, i) => `${i}`));
   assert.equal(await cluster.call("n1", "PFMERGE", "union", "visitors"), "OK");
   assert.equal(await cluster.call("n1", "BITOP", "NOT", "inverse", "union"), 12_304);
-  const reads = ["PFCOUNT union", "BITCOUNT inverse", "GET inverse"];
-  for (const words of reads.map((line) => line.split(" "))) {
+  const schema = "SCHEMA v VECTOR FLAT 6 TYPE FLOAT32 DIM 4 DISTANCE_METRIC COSINE";
+  await cluster.call("n1", "FT.CREATE", "index", ...schema.split(" "));
+  await cluster.call("n1", "HSET", "document", "v", "abc?def?ghi?jkl?");
+  const nearest = [
+    "FT.SEARCH",
+    "index",
+    "*=>[KNN 1 @v $q]",
+    ..."DIALECT 2 PARAMS 2 q mno?pq0?rs1>tuv?".split(" "),
+  ];
+  const reads = ["PFCOUNT union", "BITCOUNT inverse", "GET inverse"].map((line) => line.split(" "));
+  for (const words of [...reads, nearest]) {
     const [first, ...others] = await Promise.all(ids.map((id) => cluster.call(id, ...words)));
     assert.doesNotMatch(String(first), /^-/);
     assert.deepEqual(others, [first, first]);
