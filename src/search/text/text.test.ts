@@ -109,3 +109,7 @@ test("a fuzzy pattern matches by the Levenshtein distance of characters", () => 
     }),
   );
 });
+
+test("a character is folded even if each of its bytes is escaped", () => {
+  assert.deepEqual(wordsOf("\\\xc3\\\x89T", new Set()), ["\xc3\xa9t"]);
+});

@@ -35,18 +35,21 @@ export function wordsOf(text: string, stopWords: ReadonlySet<string>): string[] 
       }
     }
     if (at === from) continue;
-    const word = hasEscape ? unescaped(folded.slice(from, at)) : folded.slice(from, at);
+    const word = hasEscape ? asWord(folded.slice(from, at)) : folded.slice(from, at);
     if (word !== "" && !stopWords.has(word)) words.push(word);
   }
   return words;
 }
 
-function unescaped(word: string): string {
-  const bytes = Buffer.from(word, "latin1");
+/** Returns the whole text as one word: without backslashes, and in lower case. */
+export function asWord(text: string): string {
+  if (!text.includes("\\")) return foldCase(text);
+  const bytes = Buffer.from(text, "latin1");
   let size = 0;
   for (let at = 0; at < bytes.length; at++) {
     if (bytes[at] === BACKSLASH) at++;
     if (at < bytes.length) bytes[size++] = bytes[at]!;
   }
-  return bytes.toString("latin1", 0, size);
+  // A backslash may have separated the bytes of one character.
+  return foldCase(bytes.toString("latin1", 0, size));
 }
