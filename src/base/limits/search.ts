@@ -22,6 +22,11 @@ export const searchLimits = {
    * definition of ordinary paths, and bounds the work for regular expressions in filters.
    */
   searchPathStepsMax: 10_000_000,
+  /**
+   * Maximum WEIGHT of a field, and maximum product of nested weights in a query. It keeps every score finite, so that
+   * results have one order. Usual weights are below 100.
+   */
+  searchWeightFactorMax: 1e15,
 
   // Documents
 
@@ -49,7 +54,7 @@ export const searchLimits = {
    */
   searchQueryBytesMax: 4_194_304, // 4 MiB
   /**
-   * Maximum number of words, tags and ranges in a query. Applications list thousands of IDs as alternatives. Each
+   * Maximum number of words, tags, ranges and attributes in a query. Applications list thousands of IDs as alternatives. Each
    * takes a few hundred bytes of heap during the query.
    */
   searchConditionsMax: 65_536,

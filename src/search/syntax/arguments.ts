@@ -1,6 +1,7 @@
+import { limits } from "../../base/limits.ts";
 import { readDouble } from "../../base/math/parse-double.ts";
 import { SearchError, unsupported } from "../errors.ts";
-import { badArgument, shown } from "./errors.ts";
+import { badArgument, shown, tooLarge } from "./errors.ts";
 
 /** Reads the arguments of a command from left to right. The parameter `option` names the option in an error. */
 export class SearchArguments {
@@ -64,6 +65,14 @@ export function amountOf(text: string, option: string): number {
   if (value === undefined || value < 0 || !Number.isFinite(value))
     throw badArgument(option, "a number that is not negative");
   return Math.abs(value);
+}
+
+export function checkedWeight(weight: number): number {
+  if (weight > limits.searchWeightFactorMax)
+    throw tooLarge(
+      `a weight, or a product of nested weights, may be at most ${limits.searchWeightFactorMax}`,
+    );
+  return weight;
 }
 
 /** The error for an argument that is not an option. `omitted` has the options of Redis, each with advice. */

@@ -84,6 +84,7 @@ function readAttributes(context: QueryContext): [name: string, value: string][] 
   do {
     lexer.nextValue();
     if (!lexer.is("term") || !lexer.isParameter) break;
+    context.countCondition();
     const name = lexer.text;
     lexer.nextValue();
     lexer.check(":");

@@ -113,10 +113,8 @@ export class QueryLexer {
   next(): void {
     const query = this.#query;
     for (let at = this.#at; at < query.length; at++) {
-      const code = query.charCodeAt(at);
-      if (code <= SPACE) continue;
-      if (!this.#readWord(at) && !this.#readOperator(at)) continue;
-      return;
+      if (query.charCodeAt(at) <= SPACE) continue;
+      if (this.#readWord(at) || this.#readOperator(at)) return;
     }
     this.#at = query.length;
     this.kind = "end";
@@ -154,7 +152,6 @@ export class QueryLexer {
 
   /** Skips and returns the comparison operator after the token, if there is one. */
   readComparison(): string | undefined {
-    if (this.#query[this.#at] === ":") return undefined;
     comparison.lastIndex = this.#at;
     const operator = comparison.exec(this.#query)?.[1];
     if (operator !== undefined) this.#at = comparison.lastIndex;
@@ -267,7 +264,7 @@ function scan(text: string, from: number, ends: Uint8Array): number {
     if (code === BACKSLASH) at++;
     else if (ends[code] === 1) return at;
   }
-  return Math.max(from, text.length);
+  return text.length;
 }
 
 /** Returns the end of the word that begins at `from`, or `from` if none does. */
@@ -285,15 +282,20 @@ function isEscaped(text: string, at: number): boolean {
   return (at - from) % 2 === 1;
 }
 
-const escapable = byteTable((character, code) => code < 0x80 && !/[a-z0-9]/i.test(character));
+const escapable = byteTable((character) => !/[a-zA-Z0-9]/.test(character));
 
-/** Removes each backslash before punctuation or whitespace. Others stay, as in the tag `C:\temp`. */
-export function unescaped(text: string): string {
-  if (!text.includes("\\")) return text;
+/**
+ * Removes the backslashes of a tag or a name. One before an ASCII letter or digit stays, as in `dir\temp`. With
+ * `joinsSpaces`, a run of spaces without backslashes becomes one space.
+ */
+export function unescaped(text: string, joinsSpaces: boolean = false): string {
+  if (!text.includes("\\") && !text.includes("  ")) return text;
   const bytes = Buffer.allocUnsafe(text.length);
   let length = 0;
   for (let at = 0; at < text.length; at++) {
-    if (text.charCodeAt(at) === BACKSLASH && escapable[text.charCodeAt(at + 1)] === 1) at++;
+    const code = text.charCodeAt(at);
+    if (code === BACKSLASH && escapable[text.charCodeAt(at + 1)] === 1) at++;
+    else if (joinsSpaces && code === SPACE && text.charCodeAt(at + 1) === SPACE) continue;
     bytes[length++] = text.charCodeAt(at);
   }
   return bytes.toString("latin1", 0, length);

@@ -1,5 +1,6 @@
 import { limits } from "../../base/limits.ts";
 import type { Query } from "../query.ts";
+import { checkedWeight } from "./arguments.ts";
 import { tooLarge } from "./errors.ts";
 
 export const none: Query = { kind: "none" };
@@ -22,9 +23,12 @@ export function checkDepth(depth: number): void {
     throw tooLarge(`a query may have ${limits.searchDepthMax} levels of nesting: simplify it`);
 }
 
-/** Checks the depth of a parsed query, which may exceed the depth that the parser has reached. */
-export function checkNesting(query: Query, depth: number): void {
+/** Checks the nested weights of a parsed query, and its depth, which may exceed the depth that the parser has reached. */
+export function checkNesting(query: Query, depth: number, outerWeight: number): void {
   checkDepth(depth);
-  if ("operand" in query) checkNesting(query.operand, depth + 1);
-  else if ("operands" in query) for (const operand of query.operands) checkNesting(operand, depth + 1);
+  const weight =
+    query.kind === "weight" ? checkedWeight(outerWeight * Math.max(1, query.weight)) : outerWeight;
+  if ("operand" in query) checkNesting(query.operand, depth + 1, weight);
+  else if ("operands" in query)
+    for (const operand of query.operands) checkNesting(operand, depth + 1, weight);
 }

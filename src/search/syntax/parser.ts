@@ -40,7 +40,7 @@ export class QueryParser {
       if (query === vanished) query = { kind: "all" };
     } else if (query.kind !== "all") query = this.#expression(scope, query);
     lexer.check("end");
-    checkNesting(query, 1);
+    checkNesting(query, 1, 1);
     return { query, nearest };
   }
 

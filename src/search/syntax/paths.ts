@@ -14,7 +14,7 @@ export class SearchPaths {
     this.#meter ??= new Meter({
       steps: limits.searchPathStepsMax,
       matches: 0,
-      documentBytes: limits.searchPathStepsMax,
+      documentBytes: Number.POSITIVE_INFINITY,
       outputBytes: 0,
     });
     try {

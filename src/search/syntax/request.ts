@@ -18,7 +18,7 @@ const omittedOptions: ReadonlyMap<string, string> = new Map([
   ["INORDER", "use a phrase in double quotes"],
   ["TIMEOUT", "remove it, because a query is limited by its work instead of time"],
   ["WITHSORTKEYS", "add the field to RETURN"],
-  ..."HIGHLIGHT SUMMARIZE EXPANDER EXPLAINSCORE PAYLOAD WITHPAYLOADS WITHCURSOR FORMAT"
+  ..."HIGHLIGHT SUMMARIZE EXPANDER EXPLAINSCORE PAYLOAD WITHPAYLOADS WITHOUTCOUNT WITHCURSOR FORMAT"
     .split(" ")
     .map((option) => [option, "remove it"] as const),
 ]);

@@ -3,7 +3,7 @@ import { SearchError, unsupported } from "../errors.ts";
 import type { Field, Schema } from "../schema.ts";
 import { foldCase } from "../text/case.ts";
 import { defaultStopWords } from "../text/words.ts";
-import { amountOf, SearchArguments, unknownOption } from "./arguments.ts";
+import { amountOf, checkedWeight, SearchArguments, unknownOption } from "./arguments.ts";
 import { badArgument, shown, tooLarge } from "./errors.ts";
 import { SearchPaths } from "./paths.ts";
 import { parseVectorOptions } from "./vector-field.ts";
@@ -91,7 +91,8 @@ function parseField(args: SearchArguments, id: number, paths: SearchPaths | unde
     else if (args.accept("NOINDEX")) common.isIndexed = false;
     else if (args.accept("INDEXMISSING")) common.indexesMissing = true;
     else if (hasStrings && args.accept("INDEXEMPTY")) common.indexesEmpty = true;
-    else if (type === "TEXT" && args.accept("WEIGHT")) text.weight = amountOf(args.text("WEIGHT"), "WEIGHT");
+    else if (type === "TEXT" && args.accept("WEIGHT"))
+      text.weight = checkedWeight(amountOf(args.text("WEIGHT"), "WEIGHT"));
     else if (type === "TEXT" && args.accept("NOSTEM")) text.isStemmed = false;
     else if (type === "TEXT" && args.accept("PHONETIC")) throw unsupported("PHONETIC");
     else if (type === "TAG" && args.accept("SEPARATOR")) tag.separator = parseSeparator(args);

@@ -2,7 +2,7 @@ import { SearchError } from "../errors.ts";
 import type { Pattern, Query } from "../query.ts";
 import type { Field, TextField } from "../schema.ts";
 import { foldCase } from "../text/case.ts";
-import { wordsOf } from "../text/words.ts";
+import { asWord } from "../text/words.ts";
 import type { QueryContext } from "./context.ts";
 import { unescaped, wordEnd } from "./lexer.ts";
 import { joined, none, vanished } from "./operators.ts";
@@ -10,7 +10,6 @@ import { joined, none, vanished } from "./operators.ts";
 /** A shorter prefix, suffix or infix matches nothing, as in Redis. */
 const affixBytesMin = 2;
 const editsMax = 3;
-const noStopWords: ReadonlySet<string> = new Set();
 
 /** Parses a word, a pattern with `*`, or a phrase. */
 export function parseTerm(context: QueryContext, fields: readonly TextField[]): Query {
@@ -37,13 +36,7 @@ function wordOf(context: QueryContext, fields: readonly TextField[]): Query {
 /** Returns the current term as one word of the index, even if it contains separators. */
 function readWord(context: QueryContext): string {
   context.countCondition();
-  const text = context.tokenValue();
-  return wordEnd(text, 0) === text.length ? normalized(text) : foldCase(unescaped(text));
-}
-
-/** Returns a word without separators as the index stores it. */
-function normalized(word: string): string {
-  return wordsOf(word, noStopWords)[0] ?? "";
+  return asWord(context.tokenValue());
 }
 
 function phraseOf(context: QueryContext, fields: readonly TextField[]): Query {
@@ -57,7 +50,7 @@ function phraseOf(context: QueryContext, fields: readonly TextField[]): Query {
   let hasStopWord = false;
   for (let from = 0, to = 0; from < text.length; from = to + 1) {
     to = wordEnd(text, from);
-    const word = to > from ? normalized(text.slice(from, to)) : "";
+    const word = asWord(text.slice(from, to));
     if (word === "") continue;
     context.countCondition();
     if (!stopWords.has(word)) words.push(word);
@@ -121,14 +114,9 @@ function tagOf(context: QueryContext, field: Field | undefined): Query {
   context.countCondition();
   const value = context.tokenValue();
   if (field?.type !== "TAG") return none;
-  const tag = unescaped(quote === "" && !isParameter ? withSingleSpaces(value) : value);
+  const tag = unescaped(value, quote === "" && !isParameter);
   const pattern: Pattern = { match, text: field.isCaseSensitive ? tag : foldCase(tag) };
   if (match !== "exact" && pattern.text.length < affixBytesMin) return none;
   if (tag === "" && !field.indexesEmpty) throw emptyNotIndexed();
   return { kind: "tag", field, pattern };
-}
-
-/** Joins the words of a tag with one space each. Escaped spaces stay. */
-function withSingleSpaces(text: string): string {
-  return text.includes("  ") ? text.replace(/(?<!\\) {2,}/g, " ") : text;
 }
