@@ -114,7 +114,8 @@ export class MemoryReplica implements Replica {
     }
     if (!command.isPlain) this.#engine.budget.limitScriptPages(this.#engine.executor.scriptPagesMax);
     if (mayWait(command, args)) return this.#submitWaiting(request);
-    const { executor } = this.#engine;
+    const { executor, indexes } = this.#engine;
+    if (command.isLogged) indexes.noteWrites(args.to - args.from);
     // The engine's time is current, so no read finds a key that still has to be removed.
     const slice = command.isLogged
       ? executeWrite(executor, command, args, db, origin, origin.out)

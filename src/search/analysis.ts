@@ -20,8 +20,11 @@ export interface Analysis {
 /** Returns the values of all fields. Throws SearchError if one has the wrong type, or if they are too large together. */
 export function readFields({ fields }: Schema, document: Document, meter: Meter): (Values | undefined)[] {
   let bytes = 0;
+  const stepsMax = meter.steps + limits.searchFieldWorkMax;
   return fields.map((field) => {
     const values = readValues(field, document, meter);
+    if (meter.steps > stepsMax)
+      throw new SearchError("Reading the indexed fields takes too long: split the document");
     if (values === undefined) return undefined;
     for (const text of values.texts) bytes += text.length + 1;
     bytes += values.numbers.length * (field.type === "VECTOR" ? 4 : bytesPerNumber);

@@ -22,9 +22,10 @@ const unfillable: Readonly<Record<string, string>> = {
     extendedLeasesMax regexBytesMax regexStatesMax scriptMemoryBytesMax scriptStringLengthMax scriptFrameWordsMax
     scriptStackWordsMax functionMetadataBytesMax http2HeaderBytesMax etcdRequestBytesMax etcdOperationsMax
     etcdTotalOperationsMax etcdJsonTokensMax unauthenticatedRequestBytesMax watchRevisionBytesMax`,
-  "Bounds one definition of a search index, or one query": `
+  "Bounds one definition or document of a search index, or one query": `
     searchDefinitionBytesMax searchFieldsMax searchPrefixesMax searchDimensionsMax searchQueryBytesMax
-    searchConditionsMax searchReturnedMax searchResultsMax`,
+    searchConditionsMax searchReturnedMax searchResultsMax searchNameBytesMax searchDocumentBytesMax
+    searchValuesMax searchTermsMax searchHeapBytesMax`,
   "Bounds one record, frame, batch or file": `
     batchBytesMax snapshotFrameBytesMax logPayloadBytesMax logSegmentBytesMax logGroupBytesMax logGroupPartsMax
     logCopyBytesMax smallFileBytesMax archiveFileEntriesMax s3PartsMax stsMessageBytesMax appendBytesMax

@@ -44,6 +44,8 @@ export interface Load {
   /** Steps that create data. The rest of the store is then filled almost to `maxmemory`. */
   readonly setup?: readonly LoadStep[];
   readonly steps: Iterable<LoadStep | GrpcStep | GatewayStep>;
+  /** Steps for the members that have replayed their logs. */
+  readonly afterRestart?: readonly LoadStep[];
 }
 
 /**
@@ -61,6 +63,7 @@ export async function runInContainers(load: Load, options: ContainerOptions): Pr
       else await ("run" in step ? members.call(step) : members.execute(step));
     }
     await members.restart();
+    for (const step of load.afterRestart ?? []) await members.execute(step);
     return undefined;
   } catch (error) {
     return (error as Error).message;

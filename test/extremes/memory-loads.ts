@@ -4,6 +4,7 @@ import { Output } from "../../src/rdb/output.ts";
 import { ValueWriter } from "../../src/rdb/write-value.ts";
 import type { GrpcStep, Load, LoadStep } from "./container.ts";
 import { message } from "./etcd.ts";
+import { searchLoads } from "./search-loads.ts";
 import { single, stepOf, type Words } from "./step.ts";
 import { times } from "./values.ts";
 
@@ -465,6 +466,7 @@ export const memoryLoads: Readonly<Record<string, (scale: number) => Load>> = {
       ],
     };
   },
+  ...searchLoads,
 };
 
 /** Restores the largest lists and strings that are accepted, with and without compression. */

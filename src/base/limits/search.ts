@@ -11,6 +11,10 @@ export const searchLimits = {
    * fields with long JSON paths. Every member keeps a definition on the heap, and parses it in one step.
    */
   searchDefinitionBytesMax: 262_144, // 256 KiB
+  /** Maximum estimated heap of all definitions, enough for the most indexes with six JSON fields each. One transaction can fill it. */
+  searchDefinitionsHeapBytesMax: 67_108_864, // 64 MiB
+  /** The size of the keys that FT.DROPINDEX DD collects before it starts to delete, and reads have to wait. */
+  searchDeletedKeyBytes: 8_388_608, // 8 MiB
   /** Maximum number of fields of an index, as in Redis. Each is looked up whenever a document is indexed. */
   searchFieldsMax: 1_024,
   /** Maximum number of prefixes of an index. Writes and access checks compare them. Most indexes have one. */
@@ -38,13 +42,17 @@ export const searchLimits = {
   searchDocumentBytesMax: 8_388_608, // 8 MiB
   /** Maximum number of values in one indexed field of a JSON document. Each is a JavaScript value while it is indexed. */
   searchValuesMax: 1_000_000,
-  /** Maximum steps to read one indexed field of a JSON document, enough for vectors with 10 million numbers. */
+  /** Maximum steps to read one indexed field of a document, and all of them together. It is enough for vectors with 10 million numbers. */
   searchFieldWorkMax: 500_000_000,
   /** Maximum number of different words and tags in a document, ten times those of a long book. New ones take up to 30 MiB. */
   searchTermsMax: 250_000,
   /** Steps (engine/costs.ts) of indexing with each log entry and each slice of a query, and with each tick of 10 ms. */
   indexStepsPerSlice: 500_000,
   indexStepsPerTick: 4_000_000,
+  /** Maximum steps of indexing between two log entries. It covers an entry of the usual maximum size that is all text. */
+  indexBacklogStepsMax: 100_000_000,
+  /** Maximum size of the keys that wait to be indexed, plus 1/16 of the indexes. Beyond it, they are built again. */
+  indexMarkBytesMax: 8_388_608, // 8 MiB
 
   // Queries
 

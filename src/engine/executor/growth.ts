@@ -58,16 +58,22 @@ export class Growth {
     const bytes = this.#estimate(command, args, this.#state.keyspaces[db]!);
     this.#requestBytes += args.to - args.from;
     this.#creates(args.to - args.from);
-    return (
-      bytes + (db === 0 && this.#state.indexes.keyspace !== undefined ? this.#ofIndexes(command, args) : 0)
-    );
+    return db === 0 ? bytes + this.ofIndexes(command, args, bytes) : bytes;
   }
 
-  /** Estimates what search indexes store of the values in a request. */
-  #ofIndexes({ denyOom, firstKey }: Command, args: Arguments): number {
-    if (!denyOom || firstKey === 0 || firstKey >= args.count) return 0;
-    const key = indexedKey.set(args.bytes, args.start[firstKey]!, args.end[firstKey]!);
-    return this.#state.indexes.countPrefixesOf(key) * (args.to - args.from) * indexFactor;
+  /** Estimates what search indexes store of the values in a request, and of the `madeBytes` that it stores besides. */
+  ofIndexes(command: Command, args: Arguments, madeBytes: number = 0): number {
+    const { indexes } = this.#state;
+    if (indexes.keyspace === undefined) return 0;
+    const countAt = (at: number): number =>
+      indexes.countPrefixesOf(indexedKey.set(args.bytes, args.start[at]!, args.end[at]!));
+    // A script can also write keys that it does not declare.
+    let count = command.script === undefined ? 0 : 1;
+    if (command.denyOom && command.isPlain) count = countAt(1);
+    else if (command.denyOom || count > 0)
+      for (const spec of keySpecsOf(command))
+        for (const at of keyPositions(spec, args, 0) ?? []) count = Math.max(count, countAt(at));
+    return count === 0 ? 0 : count * (args.to - args.from + madeBytes) * indexFactor;
   }
 
   /** Called when no write is pending any more. */

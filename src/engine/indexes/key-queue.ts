@@ -1,3 +1,4 @@
+import { allocateBuffer } from "../../base/memory/allocations.ts";
 import { copyRange, viewOf } from "../../base/words.ts";
 import type { Span } from "../storage/trees/item.ts";
 
@@ -11,6 +12,10 @@ export class KeyQueue {
 
   get residentBytes(): number {
     return this.#bytes.length;
+  }
+
+  get usedBytes(): number {
+    return this.#tail - this.#head;
   }
 
   push({ bytes, view, from, to }: Span): void {
@@ -34,7 +39,7 @@ export class KeyQueue {
   }
 
   #reallocate(capacity: number): void {
-    const bytes = Buffer.allocUnsafeSlow(capacity);
+    const bytes = allocateBuffer(capacity);
     this.#tail = this.#bytes.copy(bytes, 0, this.#head, this.#tail);
     this.#head = 0;
     this.#bytes = bytes;

@@ -1,44 +1,68 @@
 import type { Span } from "../storage/trees/item.ts";
-import { compareToPrefix } from "./key-documents.ts";
 
-interface Entry<Owner> {
+interface Node<Owner> {
   readonly prefix: string;
-  readonly owners: Owner[];
-  /** The longest other prefix with which this one begins. */
-  readonly parent: Entry<Owner> | undefined;
+  owners: Set<Owner> | undefined;
+  /** The nodes of longer prefixes, by their next byte. A node without owners has at least two, unless it is the root. */
+  children: Map<number, Node<Owner>> | undefined;
 }
 
-/** Finds the owners of the prefixes of a key, in logarithmic time. */
+/** A radix tree that finds the owners of the prefixes of a key. No operation takes longer with the number of prefixes. */
 export class PrefixTable<Owner> {
-  /** Sorted by prefix. */
-  readonly #entries: Entry<Owner>[] = [];
+  readonly #root: Node<Owner> = nodeOf("");
 
-  constructor(pairs: readonly (readonly [prefix: string, owner: Owner])[]) {
-    let last: Entry<Owner> | undefined;
-    for (const [prefix, owner] of [...pairs].sort(([a], [b]) => Number(a > b) - Number(a < b))) {
-      if (last?.prefix !== prefix) {
-        let parent = last;
-        while (parent !== undefined && !prefix.startsWith(parent.prefix)) parent = parent.parent;
-        last = { prefix, owners: [], parent };
-        this.#entries.push(last);
-      }
-      last.owners.push(owner);
+  add(prefix: string, owner: Owner): void {
+    let node = this.#root;
+    while (node.prefix.length < prefix.length) {
+      let child = node.children?.get(prefix.charCodeAt(node.prefix.length)) ?? nodeOf<Owner>(prefix);
+      let shared = node.prefix.length;
+      while (shared < prefix.length && prefix[shared] === child.prefix[shared]) shared++;
+      if (shared < child.prefix.length) child = link(nodeOf(prefix.slice(0, shared)), child);
+      link(node, child);
+      node = child;
+    }
+    node.owners ??= new Set();
+    node.owners.add(owner);
+  }
+
+  /** Removes an owner of a prefix, if it is one. */
+  remove(prefix: string, owner: Owner): void {
+    const path = [this.#root];
+    for (let node = this.#root; node.prefix !== prefix; path.push(node)) {
+      const child = node.children?.get(prefix.charCodeAt(node.prefix.length));
+      if (child === undefined) return;
+      node = child;
+    }
+    let node = path.pop()!;
+    if (node.owners?.delete(owner) && node.owners.size === 0) node.owners = undefined;
+    for (; path.length > 0 && !node.owners && (node.children?.size ?? 0) < 2; node = path.pop()!) {
+      const parent = path.at(-1)!;
+      parent.children!.delete(prefix.charCodeAt(parent.prefix.length));
+      for (const child of node.children?.values() ?? []) link(parent, child);
     }
   }
 
-  /** Visits the owner of each prefix with which a key begins. */
+  /** Visits the owners of each prefix with which a key begins. */
   forEachOwner(key: Span, visit: (owner: Owner, key: Span) => void): void {
     const { bytes, from, to } = key;
-    const entries = this.#entries;
-    let low = 0;
-    for (let high = entries.length; low < high; ) {
-      const middle = (low + high) >>> 1;
-      if (compareToPrefix(bytes, from, to, entries[middle]!.prefix) >= 0) low = middle + 1;
-      else high = middle;
+    let length = 0;
+    for (let node: Node<Owner> | undefined = this.#root; node !== undefined; ) {
+      const { prefix, owners } = node;
+      if (prefix.length > to - from) return;
+      for (; length < prefix.length; length++) if (bytes[from + length] !== prefix.charCodeAt(length)) return;
+      if (owners !== undefined) for (const owner of owners) visit(owner, key);
+      node = from + length < to ? node.children?.get(bytes[from + length]!) : undefined;
     }
-    // Every prefix of the key is the last entry that does not sort after the key, or an ancestor of that entry.
-    for (let entry = low === 0 ? undefined : entries[low - 1]; entry !== undefined; entry = entry.parent)
-      if (compareToPrefix(bytes, from, to, entry.prefix) === 0)
-        for (const owner of entry.owners) visit(owner, key);
   }
+}
+
+function nodeOf<Owner>(prefix: string): Node<Owner> {
+  return { prefix, owners: undefined, children: undefined };
+}
+
+/** Makes a node the child of another, in place of the one with the same next byte. Returns the parent. */
+function link<Owner>(parent: Node<Owner>, child: Node<Owner>): Node<Owner> {
+  parent.children ??= new Map();
+  parent.children.set(child.prefix.charCodeAt(parent.prefix.length), child);
+  return parent;
 }

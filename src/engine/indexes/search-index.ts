@@ -1,3 +1,4 @@
+import { limits } from "../../base/limits.ts";
 import { Meter } from "../../json/meter.ts";
 import { type Analysis, analyze } from "../../search/analysis.ts";
 import { SearchError } from "../../search/errors.ts";
@@ -15,6 +16,7 @@ import { Span } from "../storage/trees/item.ts";
 import { Content } from "./content.ts";
 import { ContentReader } from "./content-reader.ts";
 import type { Version } from "./documents.ts";
+import type { IndexPages } from "./index-pages.ts";
 import { hasKeyType, isCovered, openDocument } from "./key-documents.ts";
 import { KeyQueue } from "./key-queue.ts";
 import type { Memory } from "./named-records.ts";
@@ -35,16 +37,16 @@ export class SearchIndex {
   /** The hash from which the build continues, or Infinity when it is complete. */
   cursor = 0;
   readonly #keyspace: Keyspace;
-  readonly #memory: Memory;
+  readonly #pages: IndexPages;
   readonly #content: Content;
   #lastFailure: IndexStatistics["lastFailure"];
   /** The estimated CPU time of the running slice, in the steps of costs.ts. */
   #steps = 0;
 
-  constructor(schema: Schema, keyspace: Keyspace, memory: Memory) {
+  constructor(schema: Schema, keyspace: Keyspace, memory: Memory & { readonly pages: IndexPages }) {
     this.schema = schema;
     this.#keyspace = keyspace;
-    this.#memory = memory;
+    this.#pages = memory.pages;
     this.#content = new Content(memory, schema);
   }
 
@@ -53,7 +55,17 @@ export class SearchIndex {
   }
 
   get residentBytes(): number {
-    return this.#content.residentBytes + this.marks.residentBytes;
+    return emptyBytes + this.#content.residentBytes + this.#pages.overheadBytes + this.marks.residentBytes;
+  }
+
+  /** An estimate of what the rest of the build adds, which is too high at its start. */
+  get unbuiltBytes(): number {
+    return this.residentBytes * Math.max(0, 2 ** 31 / (this.cursor + 1) - 1);
+  }
+
+  /** Whether every arena can still open a page for each size class that one document may need. */
+  get hasPages(): boolean {
+    return this.#pages.leastLeft > 2 * classes;
   }
 
   get gapBytes(): number {
@@ -80,7 +92,7 @@ export class SearchIndex {
   }
 
   /**
-   * Processes marks for about `steps`, and returns the steps used. Without `mayGrow`, a new document is left to the
+   * Processes marks for about `steps`, and returns the steps used. Without `mayGrow`, a changed document is left to the
    * build, which makes the index incomplete.
    */
   processMarks(steps: number, mayGrow: boolean): number {
@@ -95,33 +107,42 @@ export class SearchIndex {
     return this.#steps;
   }
 
-  /** Continues the build for about `steps`. */
-  build(steps: number): void {
+  /** Continues the build for about `steps`, and returns the steps used. */
+  build(steps: number): number {
     const keyspace = this.#keyspace;
+    let lastHash = -1;
     const visit = (handle: number): void => {
       this.#steps += stepsPerKey;
       if (!isCovered(keyspace, handle, this.schema) || !keyspace.isLive(handle)) return;
       readKeyOf(keyspace.arena, handle, key);
-      this.#refresh(handle, true);
+      // After a large document, the next slice has to check the memory first. Keys with one hash stay together.
+      const hash = keyspace.hashOf(handle);
+      if (this.#steps > steps + largeSteps && hash !== lastHash) this.cursor = Math.min(this.cursor, hash);
+      else {
+        lastHash = hash;
+        this.#refresh(handle, true);
+      }
     };
-    for (this.#steps = 0; !this.isBuilt && this.#steps < steps && this.#hasPages; ) {
+    for (this.#steps = 0; !this.isBuilt && this.#steps < steps && this.hasPages; ) {
       const from = this.cursor;
       // A visit lowers the cursor if its document does not fit.
       this.cursor = Number.POSITIVE_INFINITY;
       const next = keyspace.walk(from, keysPerCheck, visit);
       if (next >= 0) this.cursor = Math.min(this.cursor, next);
     }
+    return this.#steps + stepsPerKey;
   }
 
   /**
    * Marks the documents that have expired or lost fields, although no log entry has removed those yet. Sets `metOverdue`
-   * for one that only a read's estimate of the time has expired.
+   * for one that only a read's estimate of the time has expired. Returns false if there are too many for one call.
    */
-  markExpired(): void {
+  markExpired(): boolean {
     const keyspace = this.#keyspace;
     const { documents } = this.#content;
     const visit = (handle: number): void => {
-      if (!isCovered(keyspace, handle, this.schema)) return;
+      if (this.marks.usedBytes >= limits.indexMarkBytesMax || !isCovered(keyspace, handle, this.schema))
+        return;
       checkOverdueFields(keyspace, handle);
       const isLive = keyspace.isLive(handle);
       const id = documents.records.find(readKeyOf(keyspace.arena, handle, key));
@@ -129,11 +150,12 @@ export class SearchIndex {
     };
     keyspace.deadlines.countUpTo(keyspace.context.estimate, Number.POSITIVE_INFINITY, visit);
     forEachDueIndirectly(keyspace, Number.POSITIVE_INFINITY, visit);
+    return this.marks.usedBytes < limits.indexMarkBytesMax;
   }
 
   /** Does one step that releases memory. Returns false if there is no such work. */
   compact(): boolean {
-    return this.#hasPages && this.#content.compact();
+    return this.hasPages && this.#content.compact();
   }
 
   /** Releases all memory. The index cannot be used afterwards. */
@@ -150,7 +172,7 @@ export class SearchIndex {
     const version = handle === 0 ? undefined : this.#versionOf(handle);
     if (version !== undefined && id !== 0 && documents.hasVersion(id, version)) return;
     if (id !== 0) this.#steps += documents.entryCountOf(id) * stepsPerToken;
-    if (version !== undefined && (mayGrow || id !== 0) && this.#hasPages) {
+    if (version !== undefined && mayGrow && this.hasPages) {
       content.put(id, key, hash, version, this.#analyze(handle));
       return;
     }
@@ -163,6 +185,8 @@ export class SearchIndex {
     try {
       const analysis = analyze(this.schema, openDocument(this.#keyspace, handle), meter);
       for (const tokens of analysis.tokens) this.#steps += (1 + tokens.length) * stepsPerToken;
+      for (const values of analysis.values)
+        if (Array.isArray(values?.numbers)) this.#steps += values.numbers.length * stepsPerToken;
       return analysis;
     } catch (error) {
       if (!(error instanceof SearchError)) throw error;
@@ -183,20 +207,13 @@ export class SearchIndex {
       expiredFields: hasDueFields ? countDueFields(keyspace, handle, context.now) : 0,
     };
   }
-
-  /** Whether the page numbers suffice for any document. */
-  get #hasPages(): boolean {
-    return hasPagesForDocument(this.#memory);
-  }
-}
-
-/** Whether every arena can still open a page for each size class that one document may need. */
-export function hasPagesForDocument({ pages }: Pick<Memory, "pages">): boolean {
-  return pages.leastLeft > 2 * classes;
 }
 
 const stepsPerKey = 250;
 const stepsPerToken = 250;
 const stepsPerFailure = 5_000;
+const largeSteps = 1_000_000;
 const keysPerCheck = 4;
+/** The heap of the objects of an index without documents. */
+const emptyBytes = 10_000;
 const key = new Span();

@@ -277,6 +277,7 @@ export class Applier {
     } catch (error) {
       throw new ApplyError(error);
     }
+    this.#engine.indexes.noteWrites(payload.length);
     presence.beginCommands(this.#reader.session, this.#engine.revision);
   }
 

@@ -44,11 +44,12 @@ export class MemoryBudget {
 
   /**
    * Like `assess`, but first releases the memory of deleted data while `needed` is negative, for a limited time.
-   * Must not be called during a command.
+   * The result includes what the last writes add to search indexes. Must not be called during a command.
    */
   reclaim(needed: "availableBytes" | "headroomBytes" = "availableBytes"): Assessment {
     const { store, availability } = this.#replica;
     const { eviction } = store;
+    if (store.indexes.hasMarks && availability.hasData) eviction.tidy();
     let assessment = this.assess();
     const stepsMax = releaseStepsMin + Math.max(0, -assessment.headroomBytes) / bytesPerReleaseStep;
     for (let steps = 0; steps < stepsMax; steps++) {
@@ -93,15 +94,6 @@ export class MemoryBudget {
   /** The bytes above a container's default maxmemory at which the level becomes `exhausted`. */
   get drainMarginBytes(): number {
     return drainMarginBytes(this.#settings.maxmemoryBytes, this.#inherited.bytes);
-  }
-
-  /**
-   * Whether search indexes must stop growing. The margin lets a member build them again in a store that writes had
-   * filled, and lets eviction follow a build.
-   */
-  get stopsIndexes(): boolean {
-    const { maxmemoryBytes } = this.#settings;
-    return maxmemoryBytes > 0 && this.assess().availableBytes < -maxmemoryBytes * indexMarginShare;
   }
 
   /** Whether leases have used up their share of maxmemory. */
@@ -163,5 +155,3 @@ export class MemoryBudget {
  */
 const releaseStepsMin = 1_000;
 const bytesPerReleaseStep = 128;
-/** The fraction of maxmemory by which search indexes may exceed it. */
-const indexMarginShare = 1 / 32;

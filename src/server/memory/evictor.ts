@@ -67,6 +67,8 @@ export class Evictor {
   /** For how many more ticks an admitted write of unpredictable size may still be awaiting its reply. */
   #growthTicks = 0;
   #isAfterGrowth = false;
+  /** Whether a query has been waiting for eviction since the last step. */
+  #hasWaitingQuery = false;
   #isStepScheduled = false;
   #isOpen = true;
 
@@ -189,6 +191,20 @@ export class Evictor {
   isBehindAfterGrowth(): boolean {
     if (!this.isBehind && this.#growthTicks > 0 && this.isOn && this.#isFarOver) this.#step(true);
     return this.isBehind;
+  }
+
+  /**
+   * Whether the build of a search index has to wait until keys are evicted, as writes do. A follower evicts for it only
+   * if a query waits, because the leader builds the same index.
+   */
+  evictsForBuild(isForQuery: boolean): boolean {
+    const { availability, leads } = this.#replica;
+    const canEvict = this.isOn && this.#queue.outcome === "applied" && availability.writeError === undefined;
+    if (!canEvict || !availability.hasLeader || this.#overBytes <= this.#windowBytes || this.isFull)
+      return false;
+    this.#hasWaitingQuery ||= isForQuery;
+    if (isForQuery || leads) this.#scheduleStep();
+    return true;
   }
 
   /** Holds a client's request until eviction has caught up, or returns its error after a timeout. */
@@ -335,7 +351,8 @@ export class Evictor {
     // excess.
     const isResponsible = leads || isAfterOwnWrite;
     const deficitBytes = this.#overBytes - queue.evictingBytes - (isResponsible ? 0 : this.#windowBytes);
-    const shouldEvict = isResponsible || this.#held.size > 0;
+    const shouldEvict = isResponsible || this.#held.size > 0 || this.#hasWaitingQuery;
+    this.#hasWaitingQuery = false;
     if (shouldEvict && deficitBytes > 0 && queue.evictingBytes < this.#windowBytes && !queue.isFull) {
       this.#trimHistory(this.#budget.assess());
       // If all candidates are in flight, their replies schedule the next step.

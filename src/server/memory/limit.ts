@@ -21,9 +21,9 @@ export class MemoryLimit {
     this.#reclaim = reclaim;
   }
 
-  /** Whether the limit is exceeded, so that a command that may allocate memory has to be refused. */
-  isExceeded(limitBytes: number, command: Command, args: Arguments): boolean {
-    const bytes = growsWithRequest(command) ? requestGrowth(args) : Number.POSITIVE_INFINITY;
+  /** Whether the limit is exceeded, so that a command that may allocate memory has to be refused. It adds `indexBytes` to search indexes. */
+  isExceeded(limitBytes: number, command: Command, args: Arguments, indexBytes: number): boolean {
+    const bytes = growsWithRequest(command) ? requestGrowth(args) + indexBytes : Number.POSITIVE_INFINITY;
     if (bytes <= this.#credit && limitBytes === this.#limitBytes) {
       this.#credit -= bytes;
       return false;

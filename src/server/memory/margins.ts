@@ -15,6 +15,8 @@ const jobBytesMin = 512 * 1024;
  * still write when Redis clients have reached it.
  */
 export const etcdMarginShare = 0.05;
+/** The fraction by which search indexes may exceed maxmemory, so that a member can build them again in a store that writes had filled. */
+export const indexMarginShare: number = 1 / 32;
 
 /** Returns the bytes by which consumers and scripts may exceed a container's default maxmemory. See `InheritedExcess`. */
 export function drainMarginBytes(maxmemoryBytes: number, inheritedBytes: number): number {

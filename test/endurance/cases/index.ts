@@ -8,6 +8,7 @@ import { httpCases } from "./http.ts";
 import { memberCases } from "./members.ts";
 import { pubsubCases } from "./pubsub.ts";
 import { scriptCases } from "./scripts.ts";
+import { searchCases } from "./search.ts";
 
 export const cases: readonly Case[] = [
   ...accessCases,
@@ -19,4 +20,5 @@ export const cases: readonly Case[] = [
   ...memberCases,
   ...pubsubCases,
   ...scriptCases,
+  ...searchCases,
 ];

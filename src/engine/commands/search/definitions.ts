@@ -18,7 +18,7 @@ import type { Budget, Steps } from "../../executor/long/budget.ts";
 import { runJob } from "../../executor/long/runner.ts";
 import { isCovered, openDocument } from "../../indexes/key-documents.ts";
 import { KeyQueue } from "../../indexes/key-queue.ts";
-import type { IndexDefinition } from "../../state/indexes/definitions.ts";
+import { heapBytesOf, type IndexDefinition } from "../../state/indexes/definitions.ts";
 import { readKeyOf } from "../../storage/memory/record-key.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { introducedIn } from "../../version.ts";
@@ -51,7 +51,14 @@ function create(x: Execution): void {
     x.work += (args.to - args.from) * stepsPerCompiledByte;
     const schema = orReject(x, () => parseSchema(words));
     if (schema === undefined) return;
-    definitions.add({ name: args.text(1), words, revision: state.context.revision, schema });
+    const definition = { name: args.text(1), words, revision: state.context.revision, schema };
+    if (definitions.heapBytes + heapBytesOf(definition) > limits.searchDefinitionsHeapBytesMax) {
+      out.error(
+        `TOO_LARGE the definitions of all indexes may take ${limits.searchDefinitionsHeapBytesMax} bytes: drop one, or use fewer fields`,
+      );
+      return;
+    }
+    definitions.add(definition);
     x.changed = true;
     out.ok();
   }
@@ -75,8 +82,9 @@ function drop(x: Execution): void {
       elements: keyspace.records,
       bytes: keyspace.usedBytes,
       *steps(own, budget) {
-        const keys = yield* findDocuments(own, budget, definition.schema);
-        const removal = removeKeys(own, budget, keys);
+        const keys = new KeyQueue();
+        const cursor = yield* findDocuments(own, budget, definition.schema, keys, 0);
+        const removal = removeDocuments(own, budget, definition.schema, keys, cursor);
         // Only a job in slices has its own execution, and lets reads run before it ends.
         yield* own === x ? removal : partlyWriting(own.state, 1, removal);
         finishDrop(own, definition);
@@ -90,10 +98,18 @@ function finishDrop(x: Execution, { name }: IndexDefinition): void {
   x.out.ok();
 }
 
-/** Walks the keys, because the content differs between members. As in Redis, a key with a field of the wrong type is no document. */
-function* findDocuments(x: Execution, budget: Budget, schema: Schema): Steps<KeyQueue> {
+/**
+ * Fills `keys` with the documents from a cursor on, and returns the next cursor or -1. It walks the keys, because the
+ * content differs between members. As in Redis, a key with a field of the wrong type is no document.
+ */
+function* findDocuments(
+  x: Execution,
+  budget: Budget,
+  schema: Schema,
+  keys: KeyQueue,
+  from: number,
+): Steps<number> {
   const { keyspace } = x;
-  const keys = new KeyQueue();
   const visit = (handle: number): void => {
     x.work += stepsPerWalkedKey + schema.prefixes.length * stepsPerElement;
     if (!isCovered(keyspace, handle, schema) || !keyspace.isLive(handle)) return;
@@ -107,17 +123,28 @@ function* findDocuments(x: Execution, budget: Budget, schema: Schema): Steps<Key
     }
     x.work += meter.steps;
   };
-  for (let cursor = 0; cursor >= 0; cursor = keyspace.walk(cursor, keysPerCheck, visit))
+  let cursor = from;
+  while (cursor >= 0 && keys.usedBytes < limits.searchDeletedKeyBytes) {
     if (budget.isSpent()) yield;
-  return keys;
+    cursor = keyspace.walk(cursor, keysPerCheck, visit);
+  }
+  return cursor;
 }
 
-function* removeKeys(x: Execution, budget: Budget, keys: KeyQueue): Steps {
-  while (keys.count > 0) {
-    const { bytes, from, to } = keys.shift(key);
-    removeRecord(x, x.keyspace.locate(bytes, from, to));
-    if (budget.spend(stepsPerChange + to - from)) yield;
-  }
+/** Removes `keys`, and then the documents from a cursor on. */
+function* removeDocuments(
+  x: Execution,
+  budget: Budget,
+  schema: Schema,
+  keys: KeyQueue,
+  start: number,
+): Steps {
+  for (let cursor = start; keys.count > 0; cursor = yield* findDocuments(x, budget, schema, keys, cursor))
+    while (keys.count > 0) {
+      const { bytes, from, to } = keys.shift(key);
+      removeRecord(x, x.keyspace.locate(bytes, from, to));
+      if (budget.spend(stepsPerChange + to - from)) yield;
+    }
 }
 
 const keysPerCheck = 4;

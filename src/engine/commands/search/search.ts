@@ -32,15 +32,19 @@ function isLongRequest({ indexes }: State, args: Arguments): boolean {
 
 function search(x: Execution): void {
   const definition = requireIndex(x);
-  const request = definition && orReject(x, () => parseRequest(wordsAfterName(x), definition.schema));
-  if (definition === undefined || request === undefined) return;
+  if (definition === undefined) return;
+  const parse = (own: Execution): Request => parseRequest(wordsAfterName(own), definition.schema);
+  let request = orReject(x, () => parse(x));
+  if (request === undefined) return;
   let markSteps = limits.indexStepsPerSlice;
   inSlices(x, definition, (own, index) => {
     const readiness = own.state.indexes.catchUp(index, markSteps);
     if (readiness === "paused") own.out.error(pausedBuild);
-    else if (readiness === "ready") orReject(own, () => answer(own, index, request));
+    else if (readiness === "ready") orReject(own, () => answer(own, index, request ?? parse(own)));
     // Longer slices ensure that writers cannot keep the index behind forever.
     else if (index.isBuilt) markSteps += limits.indexStepsPerSlice;
+    // A parsed query can take a hundred times the memory of its arguments, so a waiting one is parsed again.
+    request = undefined;
     return readiness !== "behind";
   });
 }

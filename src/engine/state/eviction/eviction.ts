@@ -97,9 +97,9 @@ export class Eviction {
     return this.#state.keyspaces.some(({ nodes }) => nodes.hasGarbage);
   }
 
-  /** Frees some tree nodes of removed collections, or runs one defragmentation step. Returns whether there was work. */
+  /** Frees some tree nodes of removed collections, or runs one defragmentation step. Also indexes the last writes. Returns whether there was work. */
   tidy(): boolean {
-    return this.#state.maintain();
+    return this.#state.maintain(0);
   }
 
   /** Frees some tree nodes of removed collections. Unlike `compact`, it is allowed during a command. Returns whether there were any. */

@@ -19,8 +19,10 @@ export interface IndexDefinition {
  * then each word after its length; all numbers have 6 bytes.
  */
 export class Definitions {
-  /** Incremented whenever the definitions may have changed. */
-  changes = 0;
+  /** The names whose definitions may have changed. `Indexes` empties it. */
+  readonly changed: Set<string> = new Set();
+  /** The sum of `heapBytesOf`. */
+  heapBytes = 0;
   readonly #tables: Tables;
   #byName = new Map<string, IndexDefinition>();
 
@@ -47,13 +49,13 @@ export class Definitions {
       value.number(word.length).rest(Buffer.from(word, "latin1"), 0, word.length);
     this.#tables.set(tables.searchIndexes, spanOf(definition.name), value);
     this.#byName.set(definition.name, definition);
-    this.changes++;
+    this.#count(definition, 1);
   }
 
   remove(name: string): void {
     this.#tables.delete(tables.searchIndexes, spanOf(name));
+    this.#count(this.#byName.get(name)!, -1);
     this.#byName.delete(name);
-    this.changes++;
   }
 
   /** Reads the table again, after a snapshot was loaded or a transaction undone. */
@@ -66,10 +68,28 @@ export class Definitions {
       const name = bytes.toString("latin1", from, to);
       const value = rows.readValue(new Span());
       const known = before.get(name);
-      this.#byName.set(name, known?.revision === readNumber(value, 0) ? known : decode(name, value));
+      const definition = known?.revision === readNumber(value, 0) ? known : decode(name, value);
+      this.#byName.set(name, definition);
+      if (definition === known) before.delete(name);
+      else this.#count(definition, 1);
     }
-    this.changes++;
+    for (const removed of before.values()) this.#count(removed, -1);
   }
+
+  #count(definition: IndexDefinition, sign: 1 | -1): void {
+    this.heapBytes += sign * heapBytesOf(definition);
+    this.changed.add(definition.name);
+  }
+}
+
+/** Estimates the heap of a definition, with its prefixes in the `PrefixTable`. The result decides that of FT.CREATE. */
+export function heapBytesOf({ name, words, schema }: IndexDefinition): number {
+  let bytes = 500 + name.length + 400 * schema.prefixes.length;
+  for (const word of words) bytes += 64 + 2 * word.length;
+  // A parsed JSON path has a few objects for each punctuation mark.
+  for (const { path, identifier } of schema.fields)
+    bytes += 200 + (path === undefined ? 0 : 300 * identifier.replace(/[\w$\x80-\xff]+/g, "").length);
+  return bytes;
 }
 
 function decode(name: string, value: Span): IndexDefinition {

@@ -1,5 +1,5 @@
 import { assert } from "../../../base/assert.ts";
-import { type Page, type PagePool, pageBytes, pageOf } from "./pages.ts";
+import { type Page, type PagePool, pageOf } from "./pages.ts";
 import { classBytes, classes, classOf, slabBytesMax, slotBytes } from "./size-classes.ts";
 
 /**
@@ -64,8 +64,8 @@ export class Arena {
     }
     page.live++;
     this.usedBytes += bytes;
-    if (page.free < 0 && page.top + bytes > pageBytes) {
-      open.pop();
+    if (page.free < 0 && page.top + bytes > page.size) {
+      this.#open[sizeClass]!.pop();
       page.open = false;
     }
     return (number << 17) | unit;
@@ -139,7 +139,7 @@ export class Arena {
     for (let number = 1; number < this.bytes.length; number++) {
       const { sizeClass } = this.#pages[number]!;
       if (sizeClass === largeClass) this.#pool.dropLarge(this.bytes[number]!);
-      else if (sizeClass >= 0) this.#pool.give(this.#pageOf(number));
+      else if (sizeClass >= 0) this.#pool.give(this.#pageOf(number), sizeClass);
     }
     this.bytes.length = 1;
     this.words.length = 1;
@@ -233,7 +233,7 @@ export class Arena {
   #openPage(sizeClass: number): number {
     const number = this.#takeNumber();
     if (number === 0) return 0;
-    this.#install(number, this.#pool.take(), sizeClass);
+    this.#install(number, this.#pool.take(sizeClass), sizeClass);
     const open = this.#open[sizeClass]!;
     if (open === noneOpen) this.#open[sizeClass] = [number];
     else open.push(number);
@@ -244,7 +244,7 @@ export class Arena {
     const open = this.#open[page.sizeClass]!;
     if (!page.isDraining) open.splice(open.indexOf(number), 1);
     this.residentBytes -= page.top;
-    this.#pool.give(this.#pageOf(number));
+    this.#pool.give(this.#pageOf(number), page.sizeClass);
     this.#retire(number, page);
   }
 
@@ -290,6 +290,7 @@ export class Arena {
     this.views[number] = page.view;
     this.#pages[number] = {
       sizeClass,
+      size: page.bytes.length,
       live: 0,
       free: -1,
       top: 0,
@@ -322,6 +323,8 @@ export class Arena {
 interface PageInfo {
   /** Index of the page's size class, `largeClass`, or -1 if the page number is unused. */
   sizeClass: number;
+  /** The size of the page in bytes, which the pool decides. */
+  size: number;
   /** Number of records in the page. */
   live: number;
   /** Head of the free list: the offset of a free slot in 8-byte units, or -1. */
@@ -363,6 +366,7 @@ const noWords: Int32Array = new Int32Array(0);
 const noView: DataView = new DataView(noPage.buffer, 0, 0);
 const unusedPage: PageInfo = {
   sizeClass: -1,
+  size: 0,
   live: 0,
   free: -1,
   top: 0,

@@ -80,13 +80,14 @@ export class PagePool {
     this.leastLeft = least;
   }
 
-  take(): Page {
+  /** Returns a page. Only the pool of a search index makes its size depend on the size class. */
+  take(_sizeClass?: number): Page {
     const page = this.#spares.pop() ?? pageOf(this.#allocate(pageBytes, false));
     this.spareBytes -= page.touchedBytes;
     return page;
   }
 
-  give(page: Page): void {
+  give(page: Page, _sizeClass?: number): void {
     if (this.#spares.length >= limits.sparePagesMax) {
       this.droppedBytes += page.touchedBytes;
       return;

@@ -1,0 +1,197 @@
+import assert from "node:assert/strict";
+import { beforeEach, test } from "node:test";
+import { type EngineClient, newestClient, show } from "../../../../test/support/engine/harness.ts";
+import { lowerLimits } from "../../../../test/support/with-limits.ts";
+import { heapBytesOf } from "./definitions.ts";
+
+let c: EngineClient;
+
+beforeEach(() => {
+  c = newestClient();
+});
+
+function create(name: string, definition: string = "SCHEMA t TEXT"): string {
+  return c.run("FT.CREATE", name, ...definition.split(" "));
+}
+
+/** Returns the number of matches in the index `i`, or the error. */
+function count(query: string = "*", limit: number = 0): string {
+  const reply = c.reply("FT.SEARCH", "i", query, "NOCONTENT", "LIMIT", 0, limit);
+  return Array.isArray(reply) ? String(reply[0]) : show(reply);
+}
+
+function wordsOf(document: number, length: number): string {
+  return Array.from({ length }, (_, i) => `d${document}w${i}`).join(" ");
+}
+
+function statistics() {
+  return c.engine.indexes.statisticsOf(c.engine.indexes.find("i")!);
+}
+
+const removals: Record<string, () => void> = {
+  "FT.DROPINDEX": () => c.run("FT.DROPINDEX", "i"),
+  FLUSHDB: () => c.run("FLUSHDB"),
+  DEL: () => c.run("DEL", ...Array.from({ length: 20 }, (_, i) => i)),
+  expiry: () => c.engine.advance(c.now + 2_000, 100),
+};
+for (const [name, remove] of Object.entries(removals))
+  test(`the memory of an index is counted, and returns after ${name}`, () => {
+    const { engine } = c;
+    create("i");
+    engine.maintain();
+    const emptyBytes = engine.indexes.residentBytes;
+    for (let i = 0; i < 20; i++) c.run("HSETEX", i, "PX", 1_000, "FIELDS", 1, "t", wordsOf(i, 50));
+    assert.equal(count(), "20");
+    assert.ok(engine.indexes.residentBytes > emptyBytes + 20 * 50 * 50);
+    assert.ok(engine.residentBytes > engine.indexes.residentBytes + engine.keyspaces[0]!.usedBytes);
+    remove();
+    while (engine.maintain());
+    if (engine.indexes.all.length === 0) assert.equal(engine.indexes.residentBytes, 0);
+    else assert.ok(engine.indexes.residentBytes < emptyBytes + 20_000, `${engine.indexes.residentBytes}`);
+  });
+
+test("small indexes share pages, and leave the page count for log entries alone", () => {
+  const { engine } = c;
+  for (let i = 0; i < 20; i++) c.run("HSET", i, "t", wordsOf(i, i));
+  const { leastLeft } = engine.pages;
+  for (let i = 0; i < 10; i++) create(`i${i}`);
+  const after = engine.pages.leastLeft;
+  let taken = 0;
+  const take = engine.pages.take.bind(engine.pages);
+  engine.pages.take = () => {
+    taken++;
+    return take();
+  };
+  create("i");
+  assert.equal(count(), "20");
+  while (engine.maintain());
+  assert.ok(taken < 10, `${taken} pages`);
+  assert.deepEqual([after, engine.pages.leastLeft], [leastLeft, leastLeft]);
+});
+
+test("a paused build is no work, and continues when there is room", () => {
+  const { engine } = c;
+  for (let i = 0; i < 40; i++) c.run("HSET", i, "t", "x".repeat(50_000));
+  engine.indexes.room = { freeBytes: () => -1, awaitsRelease: () => false };
+  create("i", "SCHEMA t TEXT SORTABLE NOINDEX");
+  assert.match(count(), /^-OOM the index is incomplete/);
+  assert.ok(engine.indexes.residentBytes < 1_600_000);
+  assert.deepEqual([engine.maintain(), statistics().isPaused], [false, true]);
+  engine.indexes.room.freeBytes = () => 1e9;
+  while (engine.maintain());
+  assert.deepEqual([statistics().progress, statistics().documents], [1, 40]);
+});
+
+test("documents that are replaced in a full store cannot grow an index without bound", () => {
+  create("i", "SCHEMA t TEXT SORTABLE NOINDEX");
+  for (let i = 0; i < 14; i++) c.run("HSET", i, "t", "x");
+  assert.equal(count(), "14");
+  c.engine.indexes.room = { freeBytes: () => -1, awaitsRelease: () => false };
+  const large = Buffer.alloc(1_000_000, "x");
+  for (let i = 0; i < 14; i++) {
+    c.run("HSET", i, "t", large);
+    if (i === 6) assert.equal(count(), "14");
+  }
+  assert.match(count(), /^-OOM/);
+  assert.ok(c.engine.indexes.residentBytes < 11_000_000);
+});
+
+test("each write is indexed before the next, but small writes to a large document share an analysis", () => {
+  using _ = lowerLimits({ indexStepsPerSlice: 1 });
+  create("i");
+  for (let i = 0; i < 5; i++) {
+    c.run("HSET", i, "t", wordsOf(i, 1_000));
+    c.engine.maintain();
+    assert.equal(c.engine.indexes.hasMarks, false);
+  }
+  let analyses = 0;
+  for (let i = 0; i < 50; i++) {
+    c.run("HSET", 0, "views", i);
+    c.engine.maintain();
+    if (!c.engine.indexes.hasMarks) analyses++;
+  }
+  assert.ok(analyses > 1 && analyses < 15, `${analyses} analyses`);
+});
+
+test("a transaction with too many marks makes the indexes start again", () => {
+  using _ = lowerLimits({ indexMarkBytesMax: 1_000 });
+  create("i");
+  for (const [writes, isKept] of [
+    [5, true],
+    [300, false],
+  ] as const) {
+    count();
+    c.transaction(...Array.from({ length: writes }, (_, i) => ["HSET", `${"k".repeat(100)}${i}`, "t", "x"]));
+    assert.equal(c.engine.indexes.keyspace !== undefined, isKept);
+    assert.equal(count("x"), `${writes}`);
+  }
+});
+
+test("a query excludes more expired documents, and DD deletes more documents, than fit one batch", () => {
+  create("i");
+  for (let i = 0; i < 40; i++) {
+    c.run("HSET", i, "t", "x");
+    if (i % 2 === 0) c.run("PEXPIRE", i, 10);
+  }
+  c.run("SET", "other", "x");
+  assert.equal(count(), "40");
+  using _ = lowerLimits({ indexMarkBytesMax: 10, searchDeletedKeyBytes: 10 });
+  c.now += 20;
+  assert.equal(count(), "20");
+  assert.equal(c.run("FT.DROPINDEX", "i", "DD"), "OK");
+  assert.equal(c.run("KEYS", "*"), '["other"]');
+});
+
+test("the number of indexes, their names and the heap of their definitions are limited", () => {
+  assert.equal(create("n".repeat(1_024)), "OK");
+  assert.match(create("n".repeat(1_025)), /^-TOO_LARGE the name of an index may have 1024 bytes/);
+  {
+    using _ = lowerLimits({ searchIndexesMax: 2 });
+    assert.equal(create("a"), "OK");
+    assert.match(create("b"), /^-TOO_LARGE there may be 2 indexes/);
+  }
+  const { definitions } = c.engine.indexes;
+  using _ = lowerLimits({
+    searchDefinitionsHeapBytesMax: definitions.heapBytes + heapBytesOf(definitions.find("a")!),
+  });
+  assert.match(create("bb"), /^-TOO_LARGE the definitions of all indexes/);
+  assert.equal(create("b"), "OK");
+  c.run("FT.DROPINDEX", "a");
+  assert.equal(create("c"), "OK");
+});
+
+test("a document that exceeds the limit of size, terms or work is not indexed", () => {
+  using _ = lowerLimits({ searchDocumentBytesMax: 20, searchTermsMax: 3, searchFieldWorkMax: 1_000 });
+  create("i", "SCHEMA t TEXT u TEXT");
+  const isIndexed = (t: string, u: string): boolean => {
+    c.run("HSET", "k", "t", t, "u", u);
+    return count() === "1";
+  };
+  assert.deepEqual(
+    [9, 10].map((size) => isIndexed("x".repeat(9), "y".repeat(size))),
+    [true, false],
+  );
+  assert.deepEqual(
+    ["y z y z", "y z w"].map((words) => isIndexed("x x", words)),
+    [true, false],
+  );
+  using _larger = lowerLimits({ searchDocumentBytesMax: 1_000 });
+  assert.deepEqual(
+    [100, 200].map((size) => isIndexed("x".repeat(100), "y".repeat(size))),
+    [true, false],
+  );
+});
+
+test("the heap and the work of a query are limited", () => {
+  create("i");
+  for (let i = 0; i < 300; i++) c.run("HSET", i, "t", `x word${i}`);
+  {
+    using _ = lowerLimits({ searchHeapBytesMax: 10_000 });
+    assert.deepEqual([count("x", 10), count("word1*")], ["300", "111"]);
+    for (const reply of [count("x", 100), count("word*")])
+      assert.match(reply, /^-TOO_LARGE FT.SEARCH needs too much memory/);
+  }
+  using _ = lowerLimits({ atOnceWorkMax: 10_000 });
+  assert.equal(count("word7"), "1");
+  assert.match(count("x"), /^-TOO_LARGE FT.SEARCH would take longer/);
+});

@@ -1,0 +1,76 @@
+import assert from "node:assert/strict";
+import { type Clients, type Command, succeed, times, untilRefused } from "../clients.ts";
+import type { Case } from "../endure.ts";
+
+function create(name: string): Command {
+  return ["FT.CREATE", name, "PREFIX", 1, `${name}:`, ..."SCHEMA text TEXT tag TAG n NUMERIC".split(" ")];
+}
+
+/** Writes a document whose words and tag no other has. */
+function write(index: string, id: string, words: number): Command {
+  const text = times(words, (i) => `w${id}x${i}ing`).join(" ");
+  return ["HSET", `${index}:${id}`, "text", text, "tag", id, "n", id.length];
+}
+
+async function staySearching(clients: Clients) {
+  const client = await clients.redis(create("own"), write("own", "a", 1), create("shared"));
+  return async () => assert.deepEqual(await client.call("FT.SEARCH", "own", "*", "NOCONTENT"), [1, "own:a"]);
+}
+
+/** Fills the cluster with indexes. Each short-lived client creates, uses and drops one. */
+function definitions(name: string, limits: NonNullable<Case["limits"]>): Case {
+  return {
+    name,
+    limits,
+    stay: staySearching,
+    async fill(clients) {
+      const { length } = await untilRefused(await clients.redis(), /^-TOO_LARGE/, (i) => create(`all${i}`));
+      return {
+        amount: length / 10,
+        release: (operator) => operator.redis(...times(length, (i) => ["FT.DROPINDEX", `all${i}`])),
+      };
+    },
+    async visit(clients) {
+      const index = `index${clients.id}`;
+      const search = ["FT.SEARCH", index, "wa*"];
+      await clients.redis(create(index), write(index, "a", 5), search, ["FT.DROPINDEX", index, "DD"]);
+      return 1;
+    },
+  };
+}
+
+const documents: Case = {
+  name: "search documents with ever new words",
+  args: ["--maxmemory-scope", "data", "--maxmemory", "12mb"],
+  limits: { indexMarkBytesMax: 65_536 },
+  stay: staySearching,
+  async fill(clients) {
+    const client = await clients.redis();
+    const { length } = await untilRefused(client, /^-OOM/, (i) => write("shared", `${clients.id}a${i}`, 20));
+    assert.deepEqual(await client.call("FT.SEARCH", "shared", "*", "LIMIT", 0, 0), [length]);
+    return {
+      amount: length,
+      async release(operator) {
+        const other = await operator.redis();
+        const keys = (await other.call("KEYS", "shared:*")) as string[];
+        // This script leaves too many marks, so the indexes are built again.
+        const rewrite =
+          "for i = 1, 1e5 do redis.call('HSET', KEYS[1], 'n', i) end redis.call('DEL', KEYS[1])";
+        await succeed(other, [["DEL", ...keys]]);
+        await succeed(other, [["EVAL", rewrite, 1, "shared:rewritten"]]);
+      },
+    };
+  },
+  async visit(clients) {
+    const writes = times(10, (i) => write("shared", `${clients.id}b${i}`, 20));
+    const search = ["FT.SEARCH", "shared", `w${clients.id}b*`];
+    await clients.redis(...writes, search, ["DEL", ...writes.map((words) => words[1]!)]);
+    return writes.length;
+  },
+};
+
+export const searchCases: Case[] = [
+  definitions("search indexes", { searchIndexesMax: 1_000 }),
+  definitions("search definitions", { searchDefinitionsHeapBytesMax: 2_000_000 }),
+  documents,
+];
