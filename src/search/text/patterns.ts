@@ -25,7 +25,8 @@ function fuzzyMatcherOf(word: string, edits: number): (text: string) => boolean 
   // The distances from the text read so far to each prefix of the word. Only those near the diagonal can be small enough.
   const row = new Int32Array(count + edits + 1);
   return (text) => {
-    if (text.length < count - edits || text.length > 4 * (count + edits)) return false;
+    // An empty value is no misspelling of a short word.
+    if (text === "" || text.length < count - edits || text.length > 4 * (count + edits)) return false;
     for (let column = 0; column <= edits; column++) row[column] = column;
     let read = 0;
     for (let at = 0; at < text.length; ) {

@@ -96,7 +96,7 @@ function levenshtein(a: readonly string[], b: readonly string[]): number {
   return row.at(-1)!;
 }
 
-test("a fuzzy pattern matches by the Levenshtein distance of characters", () => {
+test("a fuzzy pattern matches by the Levenshtein distance of characters, but no empty value", () => {
   const characters = [..."aab\0éè東😀😁"].map(utf8).concat("\xff");
   const word = fc.array(fc.constantFrom(...characters), { maxLength: 7 });
   fc.assert(
@@ -104,7 +104,8 @@ test("a fuzzy pattern matches by the Levenshtein distance of characters", () => 
       const texts = others.flatMap((other) => [other, wanted.toSpliced(other.length, 2, ...other.slice(4))]);
       for (const edits of [1, 2, 3]) {
         const matches = matcherOf({ match: "fuzzy", text: wanted.join(""), edits });
-        for (const text of texts) assert.equal(matches(text.join("")), levenshtein(wanted, text) <= edits);
+        for (const text of texts)
+          assert.equal(matches(text.join("")), text.length > 0 && levenshtein(wanted, text) <= edits);
       }
     }),
   );
