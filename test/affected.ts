@@ -14,19 +14,19 @@ export const testedParts: Readonly<Record<string, readonly string[]>> = {
   ],
   cluster: modules("certificates cli log node peers platform raft remote replica server supervisor"),
   endurance: modules("engine etcd http lua pubsub replica server watches"),
-  engine: modules("engine json log lua rdb"),
+  engine: modules("engine json log lua rdb search"),
   migration: modules("cli engine etcd migrate rdb"),
   operations: [
     ...modules("certificates cli http node remote settings supervisor"),
     ...["dashboard/", "deploy/", ".dockerignore", "scripts/dashboard."],
   ],
-  planted: modules("client engine etcd log raft replica server shards watches"),
+  planted: modules("client engine etcd log raft replica search server shards watches"),
   protocols: modules("engine etcd json lua protocol pubsub server watches"),
   releases: modules("cli client engine json log lua node peers protocol raft rdb replica server settings"),
   shards: modules(
     "backups cli client engine migrate node peers pubsub raft replica server shards supervisor",
   ),
-  simulator: modules("client engine etcd log peers pubsub raft replica server shards watches"),
+  simulator: modules("client engine etcd log peers pubsub raft replica search server shards watches"),
 };
 
 /** A change to these paths affects every group. */

@@ -111,7 +111,7 @@ export const slowLists: Readonly<Record<string, readonly string[]>> = {
   ],
   cluster: ["test/chaos/", "test/cluster/", "test/essentials/", "test/names/", "test/soak/"],
   endurance: ["test/endurance/"],
-  engine: ["src/", "test/complexity.", "test/engine-memory.", "test/extremes/", "test/json/"],
+  engine: ["src/", "test/complexity.", "test/engine-memory.", "test/extremes/", "test/json/", "test/search/"],
   migration: ["test/migrate/", "test/rdb/"],
   operations: [
     "bench/",

@@ -1,0 +1,125 @@
+import { isDeepStrictEqual } from "node:util";
+import type { State } from "../../../src/engine/state/state.ts";
+import { Meter } from "../../../src/json/meter.ts";
+import type { Reply } from "../../../src/protocol/reply.ts";
+import { ReplyWriter } from "../../../src/protocol/reply-writer.ts";
+import type { Request } from "../../../src/search/query.ts";
+import { writeResults } from "../../../src/search/replies/results.ts";
+import type { Schema } from "../../../src/search/schema.ts";
+import { parseRequest } from "../../../src/search/syntax/request.ts";
+import { decode, show } from "../engine/harness.ts";
+import { documentsOf, type StoredDocument } from "./documents.ts";
+import { compareMatches, isSameScore, type Match, PlainEvaluation } from "./plain-evaluation.ts";
+import type { Words } from "./random-documents.ts";
+
+interface Page {
+  readonly total: number;
+  readonly hits: readonly {
+    readonly key: string;
+    /** NaN without WITHSCORES. */
+    readonly score: number;
+    readonly attributes: Reply | undefined;
+  }[];
+}
+
+/** The state in which a query began. */
+export interface Arrival {
+  readonly revision: number;
+  /** The estimate of cluster time, which may be ahead of the log. */
+  readonly timeMs: number;
+}
+
+/**
+ * Describes how the result of FT.SEARCH differs from the plain evaluation, or returns "" if it does not. `state` must
+ * not have changed since the reply was written.
+ */
+export function differenceOf(state: State, words: Words, reply: Reply, arrival: Arrival): string {
+  const [, name, ...rest] = words;
+  const index = state.indexes.find(name!);
+  if (index === undefined) return `${JSON.stringify(words)} has a result, but the index does not exist`;
+  const request = parseRequest(rest, index.schema);
+  const matches = new PlainEvaluation(index.schema, visibleDocuments(state, index.schema, arrival)).matches(
+    request,
+  );
+  const problem = problemOf(request, matches, reply);
+  if (problem === "") return "";
+  const all = matches.map(
+    ({ stored, score }) => `${stored.key} (revision ${stored.revision}, score ${score})`,
+  );
+  return [
+    `${problem} at revision ${state.revision}.`,
+    `  index: ${index.words.join(" ")}`,
+    `  query: ${JSON.stringify(words)}`,
+    `  reply: ${show(reply).slice(0, 1_000)}`,
+    `  matches: ${all.join(", ").slice(0, 1_000)}`,
+  ].join("\n");
+}
+
+/** What had expired when a query began stays expired for it. Writes between its slices may have an earlier time. */
+function visibleDocuments(state: State, schema: Schema, { revision, timeMs }: Arrival): StoredDocument[] {
+  if (timeMs <= state.now) return documentsOf(state, schema);
+  return [
+    ...documentsOf(state, schema, timeMs).filter((each) => each.revision <= revision),
+    ...documentsOf(state, schema).filter((each) => each.revision > revision),
+  ];
+}
+
+function problemOf(request: Request, matches: readonly Match[], reply: Reply): string {
+  if (!Array.isArray(reply) && !(reply instanceof Map)) return "The reply is no result";
+  const { offset, limit, withScores } = request;
+  const { total, hits } = pageOf(request, reply);
+  if (total !== matches.length) return `The total is not ${matches.length}`;
+  if (hits.length !== matches.slice(offset, offset + limit).length) return "The page has the wrong length";
+  const found = hits.flatMap(({ key }) => matches.filter(({ stored }) => stored.key === key));
+  if (new Set(found).size < hits.length) return "A key does not match, or is repeated";
+  const expected = pageOf(request, replyOf(request, found, reply instanceof Map ? 3 : 2)).hits;
+  for (const [at, match] of found.entries()) {
+    const { key, score, attributes } = hits[at]!;
+    const orders = matches.map((other) => compareMatches(request, other, match));
+    const first = orders.filter((order) => order < 0).length;
+    const end = orders.filter((order) => order <= 0).length;
+    const isInverted = found.slice(0, at).some((earlier) => compareMatches(request, earlier, match) > 0);
+    if (offset + at < first || offset + at >= end || isInverted) return `${key} has the wrong position`;
+    if (withScores && !isSameScore(score, match.score)) return `${key} has the wrong score`;
+    if (!isDeepStrictEqual(attributes, expected[at]!.attributes))
+      return `The attributes of ${key} are not ${show(expected[at]!.attributes ?? null)}`;
+  }
+  return "";
+}
+
+function replyOf(request: Request, matches: readonly Match[], protocol: number): Reply {
+  const out = new ReplyWriter();
+  out.protocol = protocol;
+  const hits = matches.map(({ stored: { key }, score, distances }) => ({ key, score, distances }));
+  const open = (key: string) => matches.find(({ stored }) => stored.key === key)!.stored.document;
+  writeResults(out, request, { total: 0, hits }, open, new Meter());
+  return decode(out)[0]!;
+}
+
+function pageOf({ withScores, returned }: Request, reply: Reply): Page {
+  if (reply instanceof Map) {
+    const hits = (get(reply, "results") as Reply[]).map((hit) => ({
+      key: textOf(get(hit, "id")),
+      score: Number(get(hit, "score")),
+      attributes: get(hit, "extra_attributes"),
+    }));
+    return { total: Number(get(reply, "total_results")), hits };
+  }
+  const [total, ...rest] = reply as Reply[];
+  const hits: Page["hits"][number][] = [];
+  while (rest.length > 0)
+    hits.push({
+      key: textOf(rest.shift()),
+      score: withScores ? Number(textOf(rest.shift())) : Number.NaN,
+      attributes: returned?.length === 0 ? undefined : rest.shift(),
+    });
+  return { total: Number(total), hits };
+}
+
+function get(map: Reply, name: string): Reply | undefined {
+  return [...(map as Map<Reply, Reply>)].find(([key]) => textOf(key) === name)?.[1];
+}
+
+function textOf(reply: Reply | undefined): string {
+  return Buffer.isBuffer(reply) ? reply.toString("latin1") : String(reply);
+}
