@@ -17,7 +17,7 @@ import { lowerLimits } from "../support/with-limits.ts";
 /** Reads that show no data. KVORUM SPLITTABLE reports the records that obstruct a split, which include expired ones. */
 const withoutData = [
   ..."else function|dump function|list function|stats script|exists script|show".split(" "),
-  ..."etcd|roles kvorum|splittable".split(" "),
+  ..."etcd|roles ft._list kvorum|splittable".split(" "),
 ];
 
 test("every read of the command table has an example whose reply changes when data expires", () => {

@@ -22,6 +22,11 @@ const script = "return redis.call('type', KEYS[1])";
 const library = `#!lua name=reads
 redis.register_function{function_name = 'type', flags = {'no-writes'}, callback = function(KEYS) ${script} end}`;
 const range = { key: Buffer.from("gone:"), range_end: Buffer.from("gone;") };
+const indexReads: readonly Read[] = [
+  ["FT.SEARCH", "index", "*"],
+  ["FT.SEARCH", "index", "@gone:[1 1]", "LIMIT", 0, 0],
+  ["FT.INFO", "index"],
+];
 export const allCauses: readonly (Cause | "calendar key" | "calendar field")[] = [
   ...causes,
   "calendar key",
@@ -55,6 +60,8 @@ export class ExpiryRun extends ReadRun {
       assert.doesNotMatch(store.run(...words), /^-/);
     }
     store.run("FUNCTION", "LOAD", library);
+    const hasIndex = store.engine.rules.searchIndexes;
+    if (hasIndex) store.run("FT.CREATE", "index", "PREFIX", 2, "gone:", "part:", "SCHEMA", "gone", "NUMERIC");
     const sha = store.run("SCRIPT", "LOAD", script).slice(1, -1);
     const ofKey = (key: string): Read[] => [
       ...[...stableReads, ...varyingReads].map((example) => readOf(example, key, lease)),
@@ -69,6 +76,7 @@ export class ExpiryRun extends ReadRun {
       ["ETCD", "RANGE", encoded("RangeRequest", { ...range, count_only: true })],
       ["ETCD", "LEASETIMETOLIVE", encoded("LeaseTimeToLiveRequest", { ID: BigInt(lease), keys: true })],
       ["ETCD", "LEASES", ""],
+      ...(hasIndex ? indexReads : []),
     ];
     this.examples = [...new Map(all.map((read) => [read.join(" "), read])).values()];
     this.lease = lease;
@@ -104,6 +112,7 @@ export function comparable(reads: readonly Read[], replies: readonly string[]): 
     const reply = replies[i]!;
     const line = read.join(" ");
     if (line === "RANDOMKEY") return `${line}: ${reply === "" || reply.includes("gone")}`;
+    if (read[0] === "FT.INFO") return `${line}: ${/num_docs, \S+/.exec(reply)}`;
     if (read[0] === "ETCD") return `${line}: ${reply.replace(/^".{6}/s, "")}`;
     return `${line}: ${read.includes("FULL") ? reply.replace(/^\[\d+/, "") : reply}`;
   });
