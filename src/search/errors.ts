@@ -5,3 +5,6 @@ export class SearchError extends Error {}
 export function unsupported(feature: string, advice: string = "remove it"): SearchError {
   return new SearchError(`ERR ${feature} is not supported: ${advice}`);
 }
+
+/** The error of FT.CREATE that libraries ignore. */
+export const indexExists = "Index already exists";

@@ -170,6 +170,8 @@ function spans(command: Command): boolean {
   const { route, sharding, flags, fullName } = command;
   // FUNCTION STATS describes the member, and the ETCD commands are internal to the etcd API.
   if (route === "local" || fullName === "function|stats" || flags.includes("admin")) return false;
+  // A sharded cluster has no search indexes: see search.slow.test.ts.
+  if (command.group === "search") return false;
   return sharding.request !== undefined || ["shards", "home"].includes(shardScopeOf(command, 0));
 }
 

@@ -1,7 +1,7 @@
 import { limits } from "../../../base/limits.ts";
 import { Meter } from "../../../json/meter.ts";
 import { readFields } from "../../../search/analysis.ts";
-import { SearchError } from "../../../search/errors.ts";
+import { indexExists, SearchError } from "../../../search/errors.ts";
 import type { Schema } from "../../../search/schema.ts";
 import { parseSchema } from "../../../search/syntax/schema.ts";
 import {
@@ -39,7 +39,8 @@ function create(x: Execution): void {
   const { args, state, out } = x;
   const { definitions } = state.indexes;
   if (x.db !== 0) out.error("Cannot create index on db != 0");
-  else if (findIndex(x) !== undefined) out.error("Index already exists");
+  else if (state.shard.isActive) out.error(needsOneShard);
+  else if (findIndex(x) !== undefined) out.error(indexExists);
   else if (args.lengthOf(1) > limits.searchNameBytesMax)
     out.error(`TOO_LARGE the name of an index may have ${limits.searchNameBytesMax} bytes`);
   else if (definitions.size >= limits.searchIndexesMax)
@@ -63,6 +64,9 @@ function create(x: Execution): void {
     out.ok();
   }
 }
+
+const needsOneShard =
+  "ERR FT.CREATE cannot be used during a split or in a sharded cluster, because an index needs all keys in one shard: see 'kvorum shard merge'";
 
 function list({ state, db, out }: Execution): void {
   const all = db === 0 ? state.indexes.all : [];

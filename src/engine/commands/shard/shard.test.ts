@@ -464,3 +464,43 @@ test("a forced split discards the history in both shards, and a canceled one kee
   );
   for (const { engine } of [parent, child]) assert.equal(stateHash(loadedCopy(engine)), stateHash(engine));
 });
+
+const createIndex = ["FT.CREATE", "i", "SCHEMA", "t", "TAG"];
+
+test("an index prevents a split, even a forced one", () => {
+  const client = newestClient();
+  client.run("ETCD", "KEEP", "");
+  client.run(...createIndex);
+  const refusal = /^-ERR database 0 has search indexes, such as "i", .*FT\.DROPINDEX/;
+  assert.match(client.run("KVORUM", "SPLITTABLE"), refusal);
+  for (const force of [[], ["FORCE"]]) assert.match(step(client, "PREPARE", 1, 1, 8192, ...force), refusal);
+  client.run("FT.DROPINDEX", "i");
+  assert.equal(step(client, "PREPARE", 1, 1, 8192, "FORCE"), "1");
+});
+
+test("no index is created from the start of a split, unless that is canceled", () => {
+  const attempts = (client: EngineClient): string[] => [
+    client.run(...createIndex),
+    exec(client, [], createIndex),
+    client.run("EVAL", "return redis.pcall(unpack(ARGV))", 0, ...createIndex),
+  ];
+  const parent = newestClient();
+  step(parent, "PREPARE", 1, 1, 8192);
+  for (const reply of attempts(parent)) assert.match(reply, /ERR FT\.CREATE cannot be used during a split/);
+  step(parent, "CANCEL", 1);
+  assert.equal(parent.run(...createIndex), "OK");
+
+  const sharded = newestClient();
+  const child = split(sharded);
+  for (const reply of [...attempts(sharded), child.run(...createIndex)])
+    assert.match(reply, /ERR FT\.CREATE cannot be used .*sharded cluster.*kvorum shard merge/);
+  assert.equal(sharded.run("FT._LIST"), "[]");
+});
+
+test("a recovered shard that learns of a split drops its indexes, which would lack the moved keys", () => {
+  const client = newestClient();
+  client.run(...createIndex);
+  const members = [{ id: "child", isVoter: true, client: "child:1", peer: "child:2" }];
+  assert.equal(step(client, "LOCATE", JSON.stringify({ shard: 1, first: 8192, ticket: 1, members })), "1");
+  assert.equal(client.run("FT._LIST"), "[]");
+});

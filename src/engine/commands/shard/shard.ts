@@ -105,7 +105,7 @@ const keysPerStep = 16;
 /**
  * LOCATE json: stores the members of a shard that serves its slots, so that it can be found after a restart.
  * If this shard still claims those slots, it was recovered from a member that had missed their release, and
- * gives them up now. A shard with a tombstone is ignored: the report is from before its merge.
+ * gives them up now, with its search indexes. A shard with a tombstone is ignored: the report is from before its merge.
  */
 function locate(x: Execution): void {
   const { shard, revision } = x.state;
@@ -119,6 +119,7 @@ function locate(x: Execution): void {
     const known = { lastTicket: Math.max(lastTicket, location.ticket), sessionFloor };
     shard.update({ ...known, last: location.first - 1, split: undefined, sweepAt: 0 });
     discardHistory(x.state);
+    for (const { name } of x.state.indexes.all) x.state.indexes.definitions.remove(name);
   }
   finish(x, isValid);
 }

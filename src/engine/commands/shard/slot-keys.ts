@@ -8,7 +8,7 @@ import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { isEtcdKey } from "../../storage/memory/record.ts";
 import { readKeyOf } from "../../storage/memory/record-key.ts";
 import { Span } from "../../storage/trees/item.ts";
-import { hasHistory, hasLeases } from "./split.ts";
+import { hasHistory, hasIndexes, hasLeases } from "./split.ts";
 
 /** Reads that visit all keys of a database, because the index is not ordered by slot. */
 export const slotKeyCommands: EngineCommands = {
@@ -68,7 +68,7 @@ function checkSplittable(x: Execution): void {
   const { state } = x;
   const unmarked = lastUnmarkedRevision(state);
   const leased = state.leases.firstKeyIn(0);
-  let obstacle = leased === undefined ? "" : hasLeases(leased);
+  let obstacle = leased === undefined ? hasIndexes(state) : hasLeases(leased);
   const visit = ({ arena }: Keyspace, handle: number): boolean => {
     if (state.etcdDatabase !== 0 || state.shard.isSharded) return false;
     if (isEtcdKey(arena, handle) || mayBeEtcdKey(arena, handle, unmarked)) obstacle ||= hasEtcdKeys;

@@ -36,9 +36,19 @@ export const splitSteps: Readonly<Record<string, Step>> = {
 export const hasHistory =
   "ERR database 0 has a history for watches or etcd clients, which needs all of its keys in one shard: move those clients to another database, then run ETCD STOPHISTORY";
 
+/** Returns why a split is impossible while search indexes exist, or "" if there are none. */
+export function hasIndexes({ indexes }: State): string {
+  const [index] = indexes.all;
+  if (index === undefined) return "";
+  return `ERR database 0 has search indexes, such as "${printable(index.name)}", which cannot span shards: drop them with FT.DROPINDEX, or keep one shard`;
+}
+
+function printable(name: string): string {
+  return name.slice(0, 100).replace(/[^ -~]/g, "?");
+}
+
 export function hasLeases(key?: Buffer): string {
-  const example =
-    key === undefined ? "" : `, such as "${key.toString("latin1", 0, 100).replace(/[^ -~]/g, "?")}"`;
+  const example = key === undefined ? "" : `, such as "${printable(key.toString("latin1"))}"`;
   return `ERR database 0 has keys with leases or locks${example}, which cannot span shards: move their clients to another database`;
 }
 
@@ -55,6 +65,7 @@ function prepare({ state, args }: Execution, ticket: number): boolean | string {
   if (!isNew || shard >= limits.shardsMax) return `ERR ${shard} is not available as the number of a shard`;
   if (!(first > ownership.first && first <= ownership.last))
     return `ERR shard ${ownership.shard} has the slots ${ownership.first} to ${ownership.last}: split it at a slot after the first`;
+  if (state.indexes.all.length > 0) return hasIndexes(state);
   if (state.history.isKept(0) && !isForced) return hasHistory;
   if (state.leases.hasKeysIn(0)) return hasLeases();
   if (state.rules.clusterClientPorts && !state.shard.isSharded)
