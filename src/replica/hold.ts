@@ -25,6 +25,7 @@ export const holdReasons = {
   snapshotMemory: "duration",
   configuredUsers: "never",
   currentUsers: "never",
+  existingIndex: "never",
   forwarding: "never",
   guestSession: "never",
   idleTimes: "never",
