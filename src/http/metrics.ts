@@ -7,6 +7,7 @@ import { stallTexts, unreadiness } from "../server/cluster/readiness.ts";
 import { type Topology, topologyOf } from "../server/cluster/topology.ts";
 import { lastSaveMs } from "../server/commands/persistence.ts";
 import type { ServerContext } from "../server/context.ts";
+import { indexTotalsOf } from "../server/stats/index-totals.ts";
 import { keyReads } from "../server/stats/totals.ts";
 import { endedConnectionsOf } from "./refusals.ts";
 import { isSplitting } from "./shard-observer.ts";
@@ -19,6 +20,7 @@ export function metricsOf(server: ServerContext): string {
   aboutCommands(text, server);
   server.stats.etcd?.writeTo(text);
   aboutData(text, server);
+  aboutIndexes(text, server);
   aboutCluster(text, server);
   aboutShards(text, server);
   aboutDisk(text, server);
@@ -203,6 +205,19 @@ function aboutData(text: MetricsText, server: ServerContext): void {
       [hits, { found: "yes" }],
       [misses, { found: "no" }],
     );
+}
+
+function aboutIndexes(text: MetricsText, { replica }: ServerContext): void {
+  const { count, building, paused, bytes } = indexTotalsOf(replica.store);
+  text
+    .gauge(
+      "kvorum_search_indexes",
+      "Search indexes, by state. A build pauses at maxmemory.",
+      [count - building - paused, { state: "ready" }],
+      [building, { state: "building" }],
+      [paused, { state: "paused" }],
+    )
+    .gauge("kvorum_memory_search_bytes", "The part of the data's memory that search indexes use.", [bytes]);
 }
 
 function aboutCluster(text: MetricsText, server: ServerContext): void {

@@ -51,10 +51,11 @@ refused("an unknown command is answered in Redis' words", [
 
 const lacks = (feature: string): string =>
   `(kvorum does not include ${feature}: send this command to a Redis server)`;
+const searchCommands = "(kvorum's search has only FT.CREATE, FT.SEARCH, FT.INFO, FT._LIST and FT.DROPINDEX)";
 
 refused("the error for a command of a missing feature names the feature", [
-  [["FT.SEARCH", "idx", "*"], unknown("FT.SEARCH", "'idx' '*' ") + lacks("search")],
-  [["FT._LIST"], `${unknown("FT._LIST", "")} ${lacks("search")}`],
+  [["FT.AGGREGATE", "idx", "*"], unknown("FT.AGGREGATE", "'idx' '*' ") + searchCommands],
+  [["ft._aliaslist"], `${unknown("ft._aliaslist", "")} ${searchCommands}`],
   [["ts.add", "k"], unknown("ts.add", "'k' ") + lacks("time series")],
   [["BF.ADD", "k"], unknown("BF.ADD", "'k' ") + lacks("Bloom filters")],
   [["VADD", "k"], unknown("VADD", "'k' ") + lacks("vector sets")],

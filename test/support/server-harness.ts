@@ -38,7 +38,7 @@ const volatile: readonly (readonly [RegExp, string])[] = [
   [/(\$2\r\nid\r\n):\d+/g, "$1:<id>"],
   // The name and version of the server, and its modules, in the reply to HELLO.
   [/(server\r\n)\$\d+\r\n\w+\r\n\$7\r\nversion\r\n\$\d+\r\n[\d.]+/g, "$1<name, version>"],
-  [/(modules\r\n)\*1\r\n.*?args\r\n/gs, "$1"],
+  [/(modules\r\n)\*\d\r\n(?:(?:\*8|%4)\r\n.*?args\r\n\*0\r\n)*/gs, "$1"],
   // Redis 7.0 adds this to the error for an unknown command without arguments.
   [/, with args beginning with: (?=\r)/g, ""],
   [/127\.0\.0\.1:\d+/g, "<address>"],

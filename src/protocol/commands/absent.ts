@@ -1,3 +1,5 @@
+import { commandNamed } from "./table.ts";
+
 const vectorSetCommands: readonly string[] = words(
   "vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim",
 );
@@ -17,14 +19,14 @@ const absentCommands: ReadonlySet<string> = new Set([
     syncslots`).map((name) => `cluster|${name}`),
 ]);
 
-/** The ACL categories of Redis 8's modules, except JSON, and of its array type. */
+/** The ACL categories of Redis 8's modules, except JSON and search, and of its array type. */
 const absentCategories: ReadonlySet<string> = new Set(
-  words("@array @bloom @cms @cuckoo @search @tdigest @timeseries @topk"),
+  words("@array @bloom @cms @cuckoo @tdigest @timeseries @topk"),
 );
 
 /**
  * Whether Redis or Valkey has a command or ACL category of this name, which kvorum lacks. The name is written as
- * in an ACL rule, in lower case: "replicaof", "cluster|meet", "@search". Every name with a dot counts, because
+ * in an ACL rule, in lower case: "replicaof", "cluster|meet", "@bloom". Every name with a dot counts, because
  * it may be that of a module's command.
  */
 export function isAbsentName(name: string): boolean {
@@ -33,7 +35,6 @@ export function isAbsentName(name: string): boolean {
 
 /** The features of Redis 8 that kvorum does not include, by command name or by the prefix of their commands. */
 const absentFeatures: ReadonlyMap<string, string> = new Map([
-  ["ft.", "search"],
   ["ts.", "time series"],
   ["bf.", "Bloom filters"],
   ["cf.", "cuckoo filters"],
@@ -43,9 +44,13 @@ const absentFeatures: ReadonlyMap<string, string> = new Map([
   ...vectorSetCommands.map((name) => [name, "vector sets"] as const),
 ]);
 
-/** Returns the feature of Redis 8 that a command belongs to, if kvorum does not include it. `name` is in lower case. */
-export function absentFeatureOf(name: string): string | undefined {
-  return absentFeatures.get(name.replace(/\..*/s, "."));
+/** Explains why a command of Redis 8 is unknown, if kvorum does not include its feature. `name` is in lower case. */
+export function explainAbsence(name: string): string | undefined {
+  // `rename-command` can make a built-in command unknown.
+  if (name.startsWith("ft.") && commandNamed(name) === undefined)
+    return "kvorum's search has only FT.CREATE, FT.SEARCH, FT.INFO, FT._LIST and FT.DROPINDEX";
+  const feature = absentFeatures.get(name.replace(/\..*/s, "."));
+  return feature && `kvorum does not include ${feature}: send this command to a Redis server`;
 }
 
 function words(text: string): string[] {

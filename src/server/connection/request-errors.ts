@@ -1,5 +1,5 @@
 import type { Arguments } from "../../protocol/arguments.ts";
-import { absentFeatureOf } from "../../protocol/commands/absent.ts";
+import { explainAbsence } from "../../protocol/commands/absent.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { arityFits, findSubcommand } from "../../protocol/commands/table.ts";
 
@@ -50,9 +50,8 @@ function unknownCommand(args: Arguments): string {
   }
   const name = args.quoted(0).slice(0, 128);
   const error = `ERR unknown command '${name}'${args.count === 1 ? "" : `, with args beginning with: ${shown}`}`;
-  const feature = absentFeatureOf(name.toLowerCase());
-  if (feature === undefined) return error;
-  return `${error.trimEnd()} (kvorum does not include ${feature}: send this command to a Redis server)`;
+  const explanation = explainAbsence(name.toLowerCase());
+  return explanation === undefined ? error : `${error.trimEnd()} (${explanation})`;
 }
 
 export function unknownSubcommand(

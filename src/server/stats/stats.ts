@@ -116,7 +116,10 @@ export class Stats {
    * is new and the limit on distinct codes is reached.
    */
   noteError(text: string): void {
-    const [word = ""] = text.slice(0, limits.errorCodeBytesMax + 1).split(" ", 1);
+    // The error for a missing search index begins with its name, which is not a code.
+    const [word = ""] = text.endsWith(": no such index")
+      ? ["ERR"]
+      : text.slice(0, limits.errorCodeBytesMax + 1).split(" ", 1);
     const isWithinLimits = this.errors.size < limits.errorCodesMax && word.length <= limits.errorCodeBytesMax;
     const code = isWithinLimits || this.errors.has(word) ? word : "ERR";
     this.errors.set(code, (this.errors.get(code) ?? 0) + 1);

@@ -46,7 +46,9 @@ export const redisRules: Rules = [
     (value) =>
       /(?:rejson|libjson)\.(?:so|dylib)\b/.test(value)
         ? unneeded("the JSON commands are built in")
-        : unapplied("kvorum cannot load modules, so the commands of this one are unknown to it"),
+        : /(?:redisearch|libsearch)\.(?:so|dylib)\b/.test(value)
+          ? unapplied("the main search commands are built in, but others such as FT.AGGREGATE are unknown")
+          : unapplied("kvorum cannot load modules, so the commands of this one are unknown to it"),
   ],
   ["enable-module-command search-* ts-* bf-* cf-* vset-* *[.]*", unneeded("kvorum cannot load modules")],
   ["tls-ca-cert-dir", refused("concatenate the certificates into one file, and set tls-ca-cert-file")],

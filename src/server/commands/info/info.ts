@@ -25,7 +25,9 @@ function chosen(args: Arguments): readonly Section[] {
     if (args.is(i, "all") || args.is(i, "everything")) return sections;
     const named = args.is(i, "default")
       ? defaultSections
-      : sections.filter(({ title }) => args.is(i, title.toLowerCase()));
+      : sections.filter(
+          ({ title, alias }) => args.is(i, title.toLowerCase()) || (alias && args.is(i, alias)),
+        );
     for (const section of named) found.add(section);
   }
   return sections.filter((section) => found.has(section));

@@ -5,23 +5,26 @@ import { RawClient } from "../../../../test/support/server/raw-client.ts";
 import { introducedIn } from "../../../engine/version.ts";
 import { modulesAt } from "./modules.ts";
 
-test("MODULE LIST, HELLO, INFO and COMMAND LIST report ReJSON", async () => {
+test("MODULE LIST, HELLO, INFO and COMMAND LIST report ReJSON and search", async () => {
   await using node = await LiveServer.start();
   using client = await RawClient.connect(node.port);
-  const list = [["name", "ReJSON", "ver", 80_400, "path", "", "args", []]];
+  const list = ["ReJSON", "search"].map((name) => ["name", name, "ver", 80_400, "path", "", "args", []]);
   assert.deepEqual(await client.call("MODULE", "LIST"), list);
   assert.deepEqual(((await client.call("HELLO")) as unknown[]).slice(-2), ["modules", list]);
   assert.match(String(await client.call("INFO", "modules")), /^module:name=ReJSON,ver=80400,api=1,/m);
+  assert.match(String(await client.call("INFO", "modules")), /^module:name=search,ver=80400,api=1,/m);
   const filtered = (...filter: string[]) => client.call("COMMAND", "LIST", "FILTERBY", ...filter);
   const names = (await filtered("MODULE", "ReJSON")) as string[];
   assert.ok(names.includes("json.set"));
   assert.deepEqual(names, await filtered("PATTERN", "json.*"));
+  assert.deepEqual(await filtered("MODULE", "search"), await filtered("PATTERN", "ft.*"));
 });
 
-test("ReJSON is not reported during a rolling upgrade from a release without it", () => {
-  const versions = [1, introducedIn.applications, introducedIn.shards, introducedIn.jsonDocuments];
+test("a module is not reported during a rolling upgrade from a release without it", () => {
+  const { applications, shards, jsonDocuments, searchIndexes } = introducedIn;
+  const versions = [1, applications, shards, jsonDocuments, searchIndexes - 1, searchIndexes];
   assert.deepEqual(
     versions.map((version) => modulesAt(version).length),
-    [1, 0, 0, 1],
+    [2, 0, 0, 1, 1, 2],
   );
 });

@@ -5,6 +5,7 @@ import { ownKeyspace } from "../../../replica/own-keys.ts";
 import { nodeName, redisTopologyOf } from "../../cluster/topology.ts";
 import type { PortRules } from "../../connection/client-state.ts";
 import type { ServerContext } from "../../context.ts";
+import { indexTotalsOf } from "../../stats/index-totals.ts";
 import { clientFields } from "./fields/clients.ts";
 import { type Field, safeName, safeValue } from "./fields/field.ts";
 import { memoryFields } from "./fields/memory.ts";
@@ -16,6 +17,8 @@ import { modulesAt } from "./modules.ts";
 /** A section of INFO. Its fields have Redis' names. One without a counterpart is left out, unless monitoring agents read it. */
 export interface Section {
   readonly title: string;
+  /** A further name, in lower case, by which INFO selects the section. */
+  readonly alias?: string;
   /** Whether INFO without arguments includes this section. */
   readonly isDefault: boolean;
   readonly fields: (server: ServerContext, port: PortRules) => readonly Field[];
@@ -30,7 +33,7 @@ export const sections: readonly Section[] = [
   { title: "Stats", isDefault: true, fields: statsFields },
   { title: "Replication", isDefault: true, fields: replicationFields },
   { title: "CPU", isDefault: true, fields: cpuFields },
-  { title: "Modules", isDefault: true, fields: moduleFields },
+  { title: "Modules", alias: "search", isDefault: true, fields: moduleFields },
   { title: "Commandstats", isDefault: false, fields: commandFields },
   { title: "Errorstats", isDefault: true, fields: errorFields },
   { title: "Latencystats", isDefault: false, fields: latencyFields },
@@ -98,11 +101,24 @@ function cpuFields({ parts }: ServerContext): Field[] {
   return fields;
 }
 
-function moduleFields({ replica }: ServerContext): Field[] {
-  return modulesAt(replica.store.version).map(({ name, version }) => [
-    "module",
-    `name=${name},ver=${version},api=1,filters=0,usedby=[],using=[],options=[handle-io-errors]`,
-  ]);
+function moduleFields({ replica: { store } }: ServerContext): Field[] {
+  const modules = modulesAt(store.version);
+  const fields = modules.map(
+    ({ name, version }): Field => [
+      "module",
+      `name=${name},ver=${version},api=1,filters=0,usedby=[],using=[],options=[handle-io-errors]`,
+    ],
+  );
+  if (!modules.some(({ group }) => group === "search")) return fields;
+  const totals = indexTotalsOf(store);
+  return [
+    ...fields,
+    ["search_number_of_indexes", totals.count],
+    ["search_number_of_active_indexes_indexing", totals.building],
+    ["search_used_memory_indexes", totals.bytes],
+    ["search_used_memory_vector_index", totals.vectorBytes],
+    ["search_errors_indexing_failures", totals.failures],
+  ];
 }
 
 /** Returns the Commandstats section. For small, fast commands, `usec` is estimated by sampling. */
