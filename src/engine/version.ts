@@ -198,6 +198,8 @@ const replayRules = {
   fallbackReturns: 12,
   /** Search indexes, with their commands. */
   searchIndexes: 12,
+  /** An ACL rule that denies a first argument, such as `-json.get|key`, has no effect instead of allowing it. */
+  ignoredArgumentDenials: 12,
 } as const;
 
 /**

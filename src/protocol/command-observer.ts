@@ -37,6 +37,14 @@ export class CommandObserver {
   /** Precedes `onEnd` if the command has blocked. `copy` is a lasting copy of its arguments, if the engine has made one. */
   onBlock(_copy: Arguments | undefined): void {}
 
+  /**
+   * Checks the permissions for a read whose keys depend on the state, when it is executed. Returns the NOPERM error, or "".
+   * A logged command must not call this, because only one member has the observer.
+   */
+  refusalOfRead(_command: Command, _args: Arguments): string {
+    return "";
+  }
+
   /** A script has executed a command. `error` is the command's reply if it failed. */
   onScriptCommand(_command: Command, _args: Arguments, _db: number, _error: string | undefined): void {}
 

@@ -22,6 +22,8 @@ export class KeptReplyWriter extends ReplyWriter {
   override protocol = 3;
   override isStored = true;
   override readonly observer: BudgetObserver = new BudgetObserver();
+  /** The writer of the client that gets the reply, while the write is executed. */
+  caller: ReplyWriter | undefined = undefined;
 
   override nullArray(): void {
     this.raw(noArray);
@@ -30,6 +32,7 @@ export class KeptReplyWriter extends ReplyWriter {
   /** Resets the writer for the next reply, and releases its buffer if it has grown large. */
   clear(): void {
     this.overflowed = false;
+    this.caller = undefined;
     this.observer.hasExceededBudget = false;
     this.hits = 0;
     this.misses = 0;

@@ -116,7 +116,9 @@ export function sameNames(a: ReplyTree, b: ReplyTree): boolean {
 function isShared(fullName: string): boolean {
   const since = commandNamed(fullName)?.since;
   return (
-    since !== undefined && /^\d/.test(since) && !/^(debug\||commandlog|json\.|client\|capa)/.test(fullName)
+    since !== undefined &&
+    /^\d/.test(since) &&
+    !/^(debug\||commandlog|json\.|ft\.|client\|capa)/.test(fullName)
   );
 }
 

@@ -15,6 +15,7 @@ import {
   http,
   open,
   ports,
+  searchProbes,
   secretValue,
   shardProbes,
 } from "./ports.ts";
@@ -107,7 +108,7 @@ export class Machines {
     const early = [open(attempt, ports.client).on("error", () => {})];
     await until(async () => {
       if (early.at(-1)!.destroyed) early.push(open(attempt, ports.client).on("error", () => {}));
-      const reply = await this.send(n, undefined, "READONLY", "GET b", "SET b overwritten");
+      const reply = await this.send(n, undefined, "READONLY", "GET b", "FT.SEARCH i *", "SET b overwritten");
       assert.ok(!reply.includes(secretValue), "a starting node has served data");
       assert.ok(!(await shardProbes.rest!(attempt)), "a starting node has served data over HTTP");
       return reply.includes("NOAUTH");
@@ -153,6 +154,13 @@ export class Machines {
       directory: this.#folder.path,
       environment: { KVORUM_PASSWORD: "current" },
     });
+  }
+
+  /** Asserts that the search commands work with the current password, and only with it. */
+  async assertSearchProtected(when: string, n: number): Promise<void> {
+    for (const [name, probe] of Object.entries(searchProbes))
+      for (const password of [undefined, "current"])
+        assert.equal(await probe(this.attempt(n, password)), password !== undefined, `${when}: ${name}`);
   }
 
   /** Asserts that every port of a member serves data with the current password, and only with it. */

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { testSize } from "../support/test-size.ts";
 import { type Configuration, Machines } from "./machines.ts";
-import { http, ports, secretValue } from "./ports.ts";
+import { http, indexSetup, ports, secretValue } from "./ports.ts";
 
 /** A way to make "current" the only password. */
 interface Method extends Configuration {
@@ -71,15 +71,18 @@ describe("every port requires the password after a restart, join, restore and sp
       // The key precedes the password in the log.
       const password = method.set ? "revoked" : "current";
       await machines.send(1, password, `SET b ${secretValue}`, "SELECT 1", `SET b ${secretValue}`);
+      await machines.send(1, password, ...indexSetup);
       await method.set?.(machines);
       await machines.assertProtected("at first", 1);
 
       await machines.stop(1);
       await machines.startUnderProbes(1);
       await machines.assertProtected("after a crash", 1);
+      await machines.assertSearchProtected("after a crash", 1);
 
       await machines.startUnderProbes(2, "--join", machines.address(1));
       await machines.assertProtected("after a join", 2);
+      await machines.assertSearchProtected("after a join", 2);
 
       const backup = await machines.runAt(1, "backup", "all.kvorum");
       assert.equal(backup.code, 0, backup.stderr);
@@ -87,7 +90,9 @@ describe("every port requires the password after a restart, join, restore and sp
       await machines.run("restore", "all.kvorum", "--data", "n3", "--id", "n3");
       await machines.startUnderProbes(3, "--shards", "1");
       await machines.assertProtected("after a restore", 3);
+      await machines.assertSearchProtected("after a restore", 3);
 
+      await machines.send(3, "current", "FT.DROPINDEX i");
       const split = await machines.runAt(3, "shard", "split");
       assert.equal(split.code, 0, split.stderr);
       for (const shard of [0, 1]) await machines.assertProtected(`in shard ${shard}`, 3, shard);

@@ -48,6 +48,24 @@ export const shardProbes: Readonly<Record<string, Probe>> = {
   "http metrics": async (a) => (await http(a, ports.http, "/metrics")).includes("# HELP"),
 };
 
+/** The command that creates the index of `searchProbes`, and one that adds a document. */
+export const indexSetup: readonly string[] = ["FT.CREATE i SCHEMA t TAG", `HSET doc t ${secretValue}`];
+
+const query = ["FT.SEARCH", "i", "*"];
+const hasReply = async (a: Attempt, line: string, reply: RegExp): Promise<boolean> =>
+  reply.test(await converse(open(a, ports.client), a, [line]));
+
+/** The search commands, in a cluster with one shard. None changes the index. */
+export const searchProbes: Readonly<Record<string, Probe>> = {
+  "FT.SEARCH": (a) => hasValue(converse(open(a, ports.client), a, [query.join(" ")])),
+  "FT.SEARCH, dashboard": (a) => hasValue(http(a, ports.http, "/api/commands", { commands: [query] })),
+  "FT.SEARCH, rest": (a) => hasValue(http(a, ports.rest, "/", query, a.password && `Bearer ${restToken(a)}`)),
+  "FT.INFO": (a) => hasReply(a, "FT.INFO i", /num_docs/),
+  "FT._LIST": (a) => hasReply(a, "FT._LIST", /^i\r$/m),
+  "FT.CREATE": (a) => hasReply(a, indexSetup[0]!, /already exists/),
+  "FT.DROPINDEX": (a) => hasReply(a, "FT.DROPINDEX other DD", /Unknown Index name/),
+};
+
 /** The ports of a member of shard 0. */
 export const homeProbes: Readonly<Record<string, Probe>> = {
   ...shardProbes,

@@ -26,6 +26,7 @@ import { hashDrawCommands } from "./hash/random-fields.ts";
 import { hyperloglogDebugCommands } from "./hyperloglog/debug.ts";
 import { hyperloglogCommands } from "./hyperloglog/hyperloglog.ts";
 import { advanceCommands } from "./internal/advance.ts";
+import { checkedWriteCommands } from "./internal/checked-write.ts";
 import { extendCommands } from "./internal/extend.ts";
 import { linkSessionCommands } from "./internal/link-sessions.ts";
 import { longArgumentCommands } from "./internal/long-arguments.ts";
@@ -106,6 +107,7 @@ const engineCommands: EngineCommands = {
   ...linkSessionCommands,
   ...longArgumentCommands,
   ...userCommands,
+  ...checkedWriteCommands,
   ...settingCommands,
   ...shardCommands,
   ...slotKeyCommands,

@@ -10,7 +10,7 @@ import { commandsById } from "./index.ts";
  * transaction. `what` names that command for an error.
  */
 export function newestWithin(command: Command, args: Arguments): Requirement {
-  let newest: Requirement = { since: sinceOf(command), what: command.fullName };
+  let newest: Requirement = { since: sinceOf(command), what: command.inner.fullName };
   forEachNested(command, args, (each, eachArgs) => {
     const requirement = requirementOf(each, eachArgs, commandsById[each.id]);
     if (requirement.since > newest.since) newest = requirement;

@@ -51,6 +51,7 @@ const calls = [
   ...["s", "z", "l", "h", "x", "text", "j"].map((key) => `RESTORE restored 0 dump:${key} REPLACE`),
   "RESTORE-ASKING asked 0 dump:s",
   "XRESTORE continued dump:x",
+  "FT.DROPINDEX i DD",
 ].map((line) => line.split(" "));
 
 /** Any command counts inside a script. These visit or remove whole tree nodes. */
@@ -109,7 +110,8 @@ for (const size of [10, 600, 3 * limits.elementsAtOnce])
     const items = Array.from({ length: size }, (_, n) => ({ n, on: true, s: "", a: [] }));
     run(`JSON.SET j $ ${JSON.stringify(items)}`);
     for (const key of "szlhxj") run(`EXPIRE ${key} 1000`);
-    run("XGROUP CREATE continued other 0 MKSTREAM");
+    run("XGROUP CREATE continued other 0 MKSTREAM", "FT.CREATE i PREFIX 1 doc SCHEMA t TAG");
+    for (let i = 1; i <= size; i++) run(`HSET doc${i} t v`);
     const dumps = new Map(
       [..."szlhxj", "text"].map((key) => [`dump:${key}`, client.reply("DUMP", key) as Buffer]),
     );

@@ -12,7 +12,9 @@ export function requirementOf(
   args: Arguments,
   versions: Versions | undefined,
 ): Requirement {
-  const { fullName, queuedSince = 1 } = command;
+  const { queuedSince = 1 } = command;
+  // The client has not sent an internal prefix such as KVORUM FOR.
+  const { fullName } = command.inner;
   let newest = { since: versions?.since ?? queuedSince, what: fullName };
   for (const { since, areIn } of [versions?.newArguments ?? []].flat())
     if (since > newest.since && areIn(args)) newest = { since, what: `${fullName} with these arguments` };

@@ -20,7 +20,7 @@ import { originalName } from "../../protocol/commands/renames.ts";
 import { arityFits, commands, findCommand, findSubcommand } from "../../protocol/commands/table.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { writeNumber, writeText } from "../../protocol/text-bytes.ts";
-import { stepsPerArgument, stepsPerCommand, stepsSavedByScript } from "../costs.ts";
+import { stepsPerArgument, stepsPerCommand, stepsPerThrow, stepsSavedByScript } from "../costs.ts";
 import type { Execution, NestedExecutor } from "../executor/execution.ts";
 import { requirementOf } from "../executor/requirement.ts";
 import { partialRefusal, slotRefusal } from "../executor/slot-check.ts";
@@ -29,7 +29,7 @@ import { addsData } from "../executor/write-memory.ts";
 import { overMaxmemory } from "../state/scripts/growth-limit.ts";
 import type { State } from "../state/state.ts";
 import type { Denial } from "../state/users/permissions.ts";
-import { denialMessage, denialOf, type User } from "../state/users/user.ts";
+import { denialMessage, denialOf, deniedObject, type User } from "../state/users/user.ts";
 import { type EngineRules, engineVersionMax } from "../version.ts";
 import { bytesAdded, bytesOfTargets } from "./added-bytes.ts";
 import { callWriter } from "./call-writer.ts";
@@ -178,9 +178,15 @@ export class ScriptClient {
       this.#noteFailure(invalidCommandToCheck);
       return invalidCommandToCheck;
     }
-    return (
-      this.user === undefined || denialOf(this.user, command, this.args, this.state.version) === undefined
-    );
+    return this.#denialOf(command) === undefined;
+  }
+
+  #denialOf(command: Command): Denial | undefined {
+    const { user, args, state } = this;
+    if (user === undefined) return undefined;
+    // The check of an index compares all its prefixes, or fails to parse them.
+    if (command.group === "search") spend(stepsPerThrow + limits.searchPrefixesMax * stepsPerArgument);
+    return denialOf(user, command, args, state.version, state.indexes);
   }
 
   /**
@@ -313,11 +319,11 @@ export class ScriptClient {
       return "ERR Wrong number of args calling Redis command from script";
     if (isForbiddenById[command.id] || !(isOwn(command, state.version) || this.#executor.has(command)))
       return "ERR This Redis command is not allowed from script";
-    const denial = this.user && denialOf(this.user, command, args, state.version);
+    const denial = this.#denialOf(command);
     if (denial !== undefined) {
-      const { reason, at } = denial;
-      const object = at === 0 ? command.fullName : args.text(at);
-      state.users.onDenied({ reason, object, user: this.user!.name, out: this.callerOut });
+      const { reason } = denial;
+      const object = deniedObject(denial, command, args);
+      state.users.onDenied({ reason, context: "lua", object, user: this.user!.name, out: this.callerOut });
       if (!state.rules.redis8Replies) return legacyDenials[reason];
       return `ERR ACL failure in script: ${denialMessage(denial, this.user!.name, command)}`;
     }

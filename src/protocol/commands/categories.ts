@@ -34,13 +34,14 @@ const rules: readonly Rule[] = [
   ["admin", isAdmin],
   ["fast", (c) => c.flags.includes("fast")],
   // Redis gives the commands of modules neither category.
-  ["slow", (c) => !c.flags.includes("fast") && c.group !== "json"],
+  ["slow", (c) => !c.flags.includes("fast") && c.group !== "json" && c.group !== "search"],
   ["blocking", (c) => c.flags.includes("blocking")],
   ["dangerous", (c) => isAdmin(c) || isDeclared(c, "dangerous")],
   ["connection", isOfConnection],
   ["transaction", (c) => c.group === "transactions"],
   ["scripting", (c) => c.group === "scripting" && !isContainer(c)],
   ["json", (c) => c.group === "json"],
+  ["search", (c) => c.group === "search"],
 ];
 
 /** All ACL categories. */

@@ -200,7 +200,7 @@ export interface CommandDefinition {
   readonly subcommands?: readonly CommandDefinition[];
 }
 
-/** The kinds of prefix: KVORUM WAIT, KVORUM JOIN, SESSION ID, and KVORUM AS with its variants. */
+/** The kinds of prefix: KVORUM WAIT, KVORUM JOIN, SESSION ID, and KVORUM AS with its variants or KVORUM FOR. */
 export type Prefix = "wait" | "join" | "session" | "user";
 
 /**
@@ -229,6 +229,7 @@ export interface Resolution {
  *     …Lease           the keys attached to the lease in argument 2
  *     …LockQueue       the keys prefixed by the lock name in argument 2;
  *                      joinsLockQueue also covers the keys of the lease in argument 3
+ *     …Index           the keys with the prefixes of the search index in argument 1
  */
 export type KeyReach =
   | "nothing"
@@ -240,7 +241,10 @@ export type KeyReach =
   | "writesLease"
   | "readsLockQueue"
   | "writesLockQueue"
-  | "joinsLockQueue";
+  | "joinsLockQueue"
+  | "createsIndex"
+  | "readsIndex"
+  | "dropsIndex";
 
 export type CommandGroup =
   | "string"

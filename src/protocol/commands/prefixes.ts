@@ -13,6 +13,7 @@ type LookUp = (args: Arguments, at: number) => Command | undefined;
  *     KVORUM WAIT member deadline [SEEN revision term]     or     KVORUM JOIN id index
  *     SESSION ID session sequence lowest-sequence
  *     KVORUM AS user                                       or FULL, EXHAUSTED or NOLEASE; only before a script
+ *                                                          or FOR; only before FT.DROPINDEX
  *
  * Returns a variant of `outer` that describes what follows it (see `Resolution`). It has the same `id`. Returns
  * `outer` itself if no known command follows. A prefix that is out of order counts as the inner command.
@@ -22,9 +23,14 @@ export function resolvePrefixes(outer: Command, args: Arguments, at: number, loo
   if (prefix === undefined) return outer;
   const length = prefixLength(prefix, args, at);
   const next = at + length < args.count ? lookUp(args, at + length) : undefined;
-  if (next === undefined || (prefix === "user" && next.script === undefined)) return outer;
+  if (next === undefined || (prefix === "user" && !needsUser(next))) return outer;
   const isInOrder = next.prefix !== undefined && ranks[next.prefix] > ranks[prefix];
   return variantOf(outer, length, isInOrder ? resolvePrefixes(next, args, at + length, lookUp) : next);
+}
+
+/** Whether a logged command needs the name of its user, because the keys that it may change depend on the state. */
+export function needsUser({ script, reaches }: Command): boolean {
+  return script !== undefined || reaches === "dropsIndex";
 }
 
 /** Returns the number of arguments of the prefix that starts at argument `at`. */

@@ -22,9 +22,26 @@ const omittedOptions: ReadonlyMap<string, string> = new Map([
  * loaded, so a change to what it accepts needs a new engine version.
  */
 export function parseSchema(words: readonly string[]): Schema {
+  const args = argumentsOf(words);
+  const options = parseOptions(args);
+  return {
+    ...options,
+    fields: parseFields(args, options.keyType === "JSON" ? new SearchPaths() : undefined),
+  };
+}
+
+/** Returns the prefixes that `parseSchema` would return, without the cost of parsing the fields. */
+export function parsePrefixes(words: readonly string[]): readonly string[] {
+  return parseOptions(argumentsOf(words)).prefixes;
+}
+
+function argumentsOf(words: readonly string[]): SearchArguments {
   if (words.reduce((bytes, word) => bytes + word.length + 1, 0) > limits.searchDefinitionBytesMax)
     throw tooLarge(`a definition may have ${limits.searchDefinitionBytesMax} bytes: use several indexes`);
-  const args = new SearchArguments(words);
+  return new SearchArguments(words);
+}
+
+function parseOptions(args: SearchArguments): Omit<Schema, "fields"> {
   let keyType: Schema["keyType"] = "HASH";
   let prefixes: readonly string[] = [];
   let score = 1;
@@ -43,8 +60,7 @@ export function parseSchema(words: readonly string[]): Schema {
     throw tooLarge(
       `an index may have ${limits.searchPrefixesMax} prefixes: use shorter ones that keys share`,
     );
-  const fields = parseFields(args, keyType === "JSON" ? new SearchPaths() : undefined);
-  return { keyType, prefixes: prefixes.length > 0 ? prefixes : [""], score, stopWords, fields };
+  return { keyType, prefixes: prefixes.length > 0 ? prefixes : [""], score, stopWords };
 }
 
 function parseFields(args: SearchArguments, paths: SearchPaths | undefined): Field[] {

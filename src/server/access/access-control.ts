@@ -1,12 +1,22 @@
 import { oneShardSuffix, runsScript } from "../../engine/scripts/route.ts";
-import { denialMessage, denialOf, noUser, type User, userOf } from "../../engine/state/users/user.ts";
+import type { IndexLookup } from "../../engine/state/users/reached-keys.ts";
+import {
+  denialMessage,
+  denialOf,
+  deniedObject,
+  noUser,
+  type User,
+  userOf,
+} from "../../engine/state/users/user.ts";
 import { UserRules } from "../../engine/state/users/user-rules.ts";
 import { defaultRules, defaultUser, roleMark } from "../../engine/state/users/users.ts";
-import { rulesAt } from "../../engine/version.ts";
+import { engineVersionMax, rulesAt } from "../../engine/version.ts";
 import { Arguments } from "../../protocol/arguments.ts";
 import { BulkList } from "../../protocol/bulk-list.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
+import { needsUser } from "../../protocol/commands/prefixes.ts";
 import { commandOf, findCommand } from "../../protocol/commands/table.ts";
+import { KeptReplyWriter } from "../../protocol/kept-reply.ts";
 import { readWholeCommand } from "../../protocol/whole-command.ts";
 import type { ConfiguredUser } from "../../settings/acl-file.ts";
 import { describeClient } from "../commands/client/describe.ts";
@@ -68,9 +78,10 @@ export class AccessControl {
     this.early = new EarlyClients(server);
     this.requirepass = new StoredPassword(server);
     this.configured = new ConfiguredUsers(server);
-    server.replica.store.users.onDenied = ({ reason, object, user, out }) => {
+    server.replica.store.users.onDenied = ({ reason, context, object, user, out }) => {
+      const caller = out instanceof KeptReplyWriter ? out.caller : out;
       for (const client of server.clients.values())
-        if (client.out === out) this.logDenial(client, reason, object, user, "lua");
+        if (client.out === caller) this.logDenial(client, reason, object, user, context);
     };
   }
 
@@ -233,17 +244,17 @@ export class AccessControl {
     return !state.isAuthenticated && this.needsLogin(this.#certifiedNames.get(state));
   }
 
-  /** Returns the NOPERM error if the client may not execute a command, or "" if it may. */
-  refusalOf(client: ClientContext, command: Command, args: Arguments): string {
+  /** Returns the NOPERM error if the client may not execute a command, or "" if it may. For `indexes`, see `denialOf`. */
+  refusalOf(client: ClientContext, command: Command, args: Arguments, indexes?: IndexLookup): string {
     const { users } = this;
     // Check a link even if this shard has no users: it may act as a restricted user that has not been copied yet.
     if (this.#isOpen && !client.state.port.isPreauthenticated) return "";
     const user = users.get(client.state.user);
-    const denial = user === undefined ? noUser : denialOf(user, command, args);
-    // Members check a script's commands against the stored users, so a user that is not stored cannot run scripts.
+    const denial = user === undefined ? noUser : denialOf(user, command, args, engineVersionMax, indexes);
+    // Members check a script's commands and FT.DROPINDEX against the stored users.
     if (denial === undefined)
-      return this.#unstored && !user!.isAll && runsScript(command) ? usersNotStored : "";
-    const object = denial.at === 0 ? command.fullName : args.text(denial.at);
+      return this.#unstored && !user!.isAll && needsUser(command) ? usersNotStored : "";
+    const object = deniedObject(denial, command, args);
     client.state.lastCommand = command.fullName;
     this.logDenial(client, denial.reason, object, client.state.user);
     return `NOPERM ${denialMessage(denial, client.state.user, command)}`;
@@ -254,7 +265,7 @@ export class AccessControl {
    * that user's ACL. If memory is full, the prefix is `KVORUM FULL user`, which also rejects those that need
    * memory; `KVORUM NOLEASE user` rejects only lease grants. Other commands are returned unchanged, as are the
    * scripts of unrestricted users while no limit is reached. A script without keys from the port for cluster clients
-   * always gets a prefix, with `oneShardSuffix`.
+   * always gets a prefix, with `oneShardSuffix`. FT.DROPINDEX of a restricted user gets `KVORUM FOR user`.
    */
   named(
     { user, port }: ClientState,
@@ -270,21 +281,17 @@ export class AccessControl {
       args.is(2, "0") &&
       replica.store.shard.isSharded &&
       rulesAt(replica.store.version).clusterClientPorts;
-    if (
-      !isMemoryFull &&
-      !refusesLeases &&
-      !isOneShard &&
-      (this.#isOpen || this.users.get(user)?.isAll === true)
-    )
-      return args;
+    const isUnrestricted = this.#isOpen || this.users.get(user)?.isAll === true;
+    if (isUnrestricted && !isMemoryFull && !refusesLeases && !isOneShard) return args;
     const { inner, innerAt: at } = command;
-    if (!runsScript(inner)) return args;
+    if (!(isUnrestricted ? runsScript(inner) : needsUser(inner))) return args;
     const prefixed = new BulkList();
     prefixed.addArguments(args, 0, at);
     const mayBeExhausted = isMemoryFull && replica.store.settings.hasBudgets && settings.hasDefaultLimit;
     const isExhausted = mayBeExhausted && budget.reclaim().level === "exhausted";
     let mode = refusesLeases ? "NOLEASE" : "AS";
     if (isMemoryFull) mode = isExhausted ? "EXHAUSTED" : "FULL";
+    if (!runsScript(inner)) mode = "FOR";
     for (const word of ["KVORUM", mode, isOneShard ? user + oneShardSuffix : user]) prefixed.addText(word);
     prefixed.addArguments(args, at, args.count);
     return prefixed.toCommand();
@@ -376,7 +383,7 @@ export class AccessControl {
 }
 
 const usersNotStored =
-  "LOADING the configured users are not stored in the cluster yet, so scripts cannot run";
+  "LOADING the configured users are not stored in the cluster yet, so scripts and FT.DROPINDEX cannot run";
 
 function selectorsOf({ rules }: User): string {
   return rules.selectors.map(({ text }) => text).join("\n");

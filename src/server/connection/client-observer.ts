@@ -206,6 +206,11 @@ export class ClientObserver extends CommandObserver {
     tracker.sendInvalidation(new Invalidation(keys));
   }
 
+  override refusalOfRead(command: Command, args: Arguments): string {
+    const { access, replica } = this.#server;
+    return access.refusalOf(this.#connection, command, args, replica.store.indexes);
+  }
+
   override onScriptRejection(command: Command | undefined, error: string): void {
     if (command !== undefined) this.#stats.rejected[command.id]!++;
     this.#stats.noteError(error);

@@ -125,6 +125,7 @@ function applyOnce(x: Execution, session: Session, sequence: number): void {
   const { waiters } = state;
   waiters.call.addSession(session.id, sequence);
   const kept = spareWriter;
+  kept.caller = out;
   kept.limitBytes = state.limits.outputBytesMax;
   const slice = mayBeNumbered(command) ? x.executor.executeWithin(command, inner, kept) : undefined;
   if (!mayBeNumbered(command)) kept.error(`ERR '${command.fullName}' cannot be numbered`);

@@ -25,11 +25,15 @@ export function findIndex({ state, args, db }: Execution): IndexDefinition | und
   return db === 0 ? state.indexes.find(args.text(1)) : undefined;
 }
 
-/** Like `findIndex`, but replies with an error if there is none. */
+/** Like `findIndex`, for a read. Replies with an error if there is none, or if the client may not read all of its keys. */
 export function requireIndex(x: Execution): IndexDefinition | undefined {
+  const { command, args, out } = x;
   const definition = findIndex(x);
-  if (definition === undefined) x.out.error(`${x.args.text(1)}: no such index`);
-  return definition;
+  const error =
+    definition === undefined ? `${args.text(1)}: no such index` : out.observer?.refusalOfRead(command, args);
+  if (!error) return definition;
+  out.error(error);
+  return undefined;
 }
 
 /** Returns the arguments after the name of the index. */

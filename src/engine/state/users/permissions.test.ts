@@ -113,3 +113,13 @@ test("JSON commands are unknown to scripts in old entries, whatever the rules sa
       }
   }
 });
+
+test("a rule that denies a first argument allows it only in old entries", () => {
+  const results = [11, introducedIn.ignoredArgumentDenials].map((version) => {
+    const client = new EngineClient();
+    client.engine.raiseVersion(version);
+    client.run("KVORUM", "USER", "joe", "on", "~*", "-json.get|k");
+    return client.run("KVORUM", "AS", "joe", "EVAL", "return redis.acl_check_cmd('json.get', 'k')", 0);
+  });
+  assert.deepEqual(results, ["1", "nil"]);
+});

@@ -8,7 +8,7 @@ import { commandNamed, commands } from "../../../protocol/commands/table.ts";
 import { rulesAt } from "../../version.ts";
 import { KeyPatterns } from "./key-patterns.ts";
 import type { LeasedKeys } from "./leased-keys.ts";
-import { reachedKeyChecks } from "./reached-keys.ts";
+import { type IndexLookup, reachedKeyChecks } from "./reached-keys.ts";
 import { READ, type SelectorRules, WRITE } from "./selector-rules.ts";
 
 /**
@@ -24,9 +24,9 @@ export interface Denial {
 const transferCommands: readonly string[] =
   "migrate psync replconf replicaof restore-asking slaveof sync".split(" ");
 
-/** Rules that deny these commands had no effect in release 0.2.0, so they must not take away the root role. */
+/** Rules that deny these commands had no effect in earlier releases, so they must not take away the root role. */
 function isOptionalForRoot({ fullName, group }: Command): boolean {
-  return group === "json" || transferCommands.includes(fullName);
+  return group === "json" || group === "search" || transferCommands.includes(fullName);
 }
 
 interface Pattern {
@@ -51,11 +51,11 @@ export class Permissions {
   readonly #leased: LeasedKeys;
   readonly #channels: readonly Pattern[];
 
-  constructor(rules: SelectorRules, leased: LeasedKeys) {
+  constructor(rules: SelectorRules, leased: LeasedKeys, version: number) {
     this.#leased = leased;
     this.#rules = rules;
     if (rules.allowsCommands) this.#allowed.fill(1);
-    for (const rule of rules.commands) this.#apply(rule);
+    for (const rule of rules.commands) this.#apply(rule, version);
     this.#keys = new KeyPatterns(rules.keys);
     this.#channels = [...rules.channels].map(patternOf);
     const denied = commands.filter(({ id }) => this.#allowed[id] === 0);
@@ -63,7 +63,7 @@ export class Permissions {
     this.isAll = this.isRoot && denied.length === 0;
   }
 
-  #apply(rule: string): void {
+  #apply(rule: string, version: number): void {
     const isAllowed = rule.startsWith("+");
     const name = rule.slice(1);
     if (name.startsWith("@")) {
@@ -76,6 +76,7 @@ export class Permissions {
       this.#change(command, isAllowed);
       return;
     }
+    if (!isAllowed && rulesAt(version).ignoredArgumentDenials) return;
     const [outer, argument] = name.split("|") as [string, string];
     const id = commandNamed(outer)?.id;
     if (id !== undefined) this.#firstArguments.set(id, [...(this.#firstArguments.get(id) ?? []), argument]);
@@ -89,11 +90,11 @@ export class Permissions {
   }
 
   /** Returns why a command is denied under this engine version, or undefined if it is allowed. */
-  check(command: Command, args: Arguments, version: number): Denial | undefined {
+  check(command: Command, args: Arguments, version: number, indexes?: IndexLookup): Denial | undefined {
     if (this.isAll || this.#allowsSingleKey(command, args) || command.flags.includes("no_auth"))
       return undefined;
     if (!this.#allowsCommand(command, args)) return { reason: "command", at: 0 };
-    return this.#deniedKey(command, args, version) ?? this.#deniedChannel(command, args);
+    return this.#deniedKey(command, args, version, indexes) ?? this.#deniedChannel(command, args);
   }
 
   /**
@@ -114,7 +115,7 @@ export class Permissions {
     return tokens !== undefined && args.count > 1 && tokens.some((word) => args.is(1, word));
   }
 
-  #deniedKey(command: Command, args: Arguments, version: number): Denial | undefined {
+  #deniedKey(command: Command, args: Arguments, version: number, indexes?: IndexLookup): Denial | undefined {
     if (this.#rules.allowsKeys) return undefined;
     // Old log entries must keep their results: release 0.1.0 finds no keys in XREADGROUP with CLAIM, so the
     // command passes this check and then fails with a syntax error.
@@ -128,7 +129,7 @@ export class Permissions {
         if (!this.#keys.allowsKey(args.bytes, args.start[at]!, args.end[at]!, access))
           return { reason: "key", at };
     }
-    const at = reachedKeyChecks[command.id]?.(args, this.#keys, this.#leased);
+    const at = reachedKeyChecks[command.id]?.(args, this.#keys, this.#leased, indexes);
     return at === undefined ? undefined : { reason: "key", at };
   }
 

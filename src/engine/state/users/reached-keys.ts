@@ -3,6 +3,9 @@ import { viewOf } from "../../../base/words.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { Command, KeyReach } from "../../../protocol/commands/definition.ts";
 import { commands } from "../../../protocol/commands/table.ts";
+import { SearchError } from "../../../search/errors.ts";
+import type { Schema } from "../../../search/schema.ts";
+import { parsePrefixes } from "../../../search/syntax/schema.ts";
 import { parseKeyRange } from "../history/range-arguments.ts";
 import type { KeyPatterns } from "./key-patterns.ts";
 import type { LeasedKeys } from "./leased-keys.ts";
@@ -12,7 +15,17 @@ import { READ, WRITE } from "./selector-rules.ts";
  * An ACL check for keys that a command accesses indirectly. Returns undefined if they are allowed, otherwise
  * the index of the offending argument, or 0 for the command as a whole.
  */
-type Check = (args: Arguments, patterns: KeyPatterns, leased: LeasedKeys) => number | undefined;
+type Check = (
+  args: Arguments,
+  patterns: KeyPatterns,
+  leased: LeasedKeys,
+  indexes?: IndexLookup,
+) => number | undefined;
+
+/** Finds the search index that a command names. */
+export interface IndexLookup {
+  find(name: string): { readonly schema: Schema } | undefined;
+}
 
 /**
  * Maps each value of a command definition's `reaches` field, which says what keys the command accesses
@@ -29,6 +42,9 @@ const checks: Readonly<Record<KeyReach, (command: Command) => Check | undefined>
   readsLockQueue: () => keysOfQueue(READ),
   writesLockQueue: () => keysOfQueue(WRITE),
   joinsLockQueue: () => joinQueue,
+  createsIndex: () => newIndex,
+  readsIndex: () => keysOfIndex(READ),
+  dropsIndex: () => keysOfIndex(WRITE),
 };
 
 /** By command ID, the ACL checks for keys that the command's key specifications do not cover. */
@@ -71,6 +87,30 @@ function keysOfQueue(requiredAccess: number): Check {
     args.count < 3 || patterns.allowsPrefix(Buffer.concat([args.copyOf(2), Buffer.from("/")]), requiredAccess)
       ? undefined
       : 2;
+}
+
+function keysOfIndex(requiredAccess: number): Check {
+  return (args, patterns, _, indexes) => {
+    const index = args.count > 1 ? indexes?.find(args.text(1)) : undefined;
+    return index === undefined || allowsPrefixes(index.schema.prefixes, patterns, requiredAccess)
+      ? undefined
+      : 1;
+  };
+}
+
+/** Checks FT.CREATE, whose user must be able to query the index and to drop it. The command itself rejects invalid arguments. */
+function newIndex(args: Arguments, patterns: KeyPatterns): number | undefined {
+  try {
+    const prefixes = parsePrefixes(Array.from({ length: args.count - 2 }, (_, at) => args.text(at + 2)));
+    return allowsPrefixes(prefixes, patterns, READ | WRITE) ? undefined : 1;
+  } catch (error) {
+    if (error instanceof SearchError) return undefined;
+    throw error;
+  }
+}
+
+function allowsPrefixes(prefixes: readonly string[], patterns: KeyPatterns, requiredAccess: number): boolean {
+  return prefixes.every((prefix) => patterns.allowsPrefix(Buffer.from(prefix, "latin1"), requiredAccess));
 }
 
 /**

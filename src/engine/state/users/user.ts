@@ -3,6 +3,7 @@ import type { Command } from "../../../protocol/commands/definition.ts";
 import { engineVersionMax } from "../../version.ts";
 import type { LeasedKeys } from "./leased-keys.ts";
 import { type Denial, Permissions } from "./permissions.ts";
+import type { IndexLookup } from "./reached-keys.ts";
 import { UserRules } from "./user-rules.ts";
 
 /** A user with compiled permissions. */
@@ -25,7 +26,7 @@ export function userOf(
   version: number = engineVersionMax,
 ): User {
   const rules = UserRules.from(text, version);
-  const permissions = rules.selectors.map((selector) => new Permissions(selector, leased));
+  const permissions = rules.selectors.map((selector) => new Permissions(selector, leased, version));
   return {
     name,
     text,
@@ -41,16 +42,20 @@ export function userOf(
  * denial from the latest check (command, then key, then channel), and among those the one with the highest
  * argument index. Code that runs while a log entry is applied must pass the state's current engine `version`,
  * so that replayed entries keep their original results.
+ *
+ * The prefixes of an existing search index are checked only with `indexes`. Pass them when the command is executed:
+ * until then, the index may be replaced, or this member may not know it.
  */
 export function denialOf(
   user: User,
   command: Command,
   args: Arguments,
   version: number = engineVersionMax,
+  indexes?: IndexLookup,
 ): Denial | undefined {
   let nearest: Denial = noUser;
   for (let i = 0; i < user.permissions.length; i++) {
-    const denial = user.permissions[i]!.check(command, args, version);
+    const denial = user.permissions[i]!.check(command, args, version, indexes);
     if (denial === undefined) return undefined;
     const nearer = reasons.indexOf(denial.reason) - reasons.indexOf(nearest.reason);
     if (nearer > 0 || (nearer === 0 && denial.at > nearest.at)) nearest = denial;
@@ -61,6 +66,11 @@ export function denialOf(
 const reasons: readonly Denial["reason"][] = ["command", "key", "channel"];
 /** The denial for a user that was deleted. */
 export const noUser: Denial = { reason: "command", at: 0 };
+
+/** Returns the command, key or channel that ACL LOG shows for a denial. */
+export function deniedObject({ at }: Denial, command: Command, args: Arguments): string {
+  return at === 0 ? command.fullName : args.text(at);
+}
 
 /** Describes a denial in the words of Redis, without an error code. */
 export function denialMessage({ reason }: Denial, userName: string, { fullName }: Command): string {

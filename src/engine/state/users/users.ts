@@ -7,14 +7,15 @@ import { LeasedKeys } from "./leased-keys.ts";
 import type { Denial } from "./permissions.ts";
 import { type User, userOf } from "./user.ts";
 
-/** An ACL denial of a command that a script called. */
-export interface DeniedToScript {
+/** An ACL denial by the engine: of a command that a script called, or of one after KVORUM FOR. */
+export interface EngineDenial {
   readonly reason: Denial["reason"];
+  readonly context: "toplevel" | "multi" | "lua";
   /** The command, the key or the channel, as latin1 text. */
   readonly object: string;
   readonly user: string;
   /**
-   * The reply writer of the client that runs the script. Other members also execute the script, but there the
+   * The reply writer of the client that sent the request. Other members also execute it, but there the
    * writer belongs to no client.
    */
   readonly out: ReplyWriter;
@@ -30,8 +31,8 @@ export class Users {
   changes = 0;
   /** The number of those changes that log entries have made, as opposed to reloads. Local to this member. */
   writes = 0;
-  /** Called when a script is denied access. Local to this member. */
-  onDenied: (denied: DeniedToScript) => void = () => {};
+  /** Called when the engine denies access. Local to this member. */
+  onDenied: (denied: EngineDenial) => void = () => {};
   /**
    * Caches, by user name, the compiled permissions of users who have run scripts. It is valid while `changes`
    * equals `#compiledAt` and the engine version equals `#compiledVersion`.

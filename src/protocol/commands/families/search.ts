@@ -4,11 +4,15 @@ import { family } from "../family.ts";
 const common = {
   // The first release of Redis with search built in.
   since: "8.0.0",
-  reaches: "nothing",
+  // A sharded cluster has no indexes. The home shard is the one that remains after all merges.
   sharding: { scope: "home" },
 } as const;
 /** The content of an index is local to a member, so nothing that is replicated may read it. */
-const readsContent = { ...common, flags: ["readonly", "noscript", "no_multi"] } as const;
+const readsContent = {
+  ...common,
+  flags: ["readonly", "noscript", "no_multi"],
+  reaches: "readsIndex",
+} as const;
 
 /** Commands for search indexes. */
 export const searchDefinitions: readonly CommandDefinition[] = family("search", [
@@ -17,11 +21,12 @@ export const searchDefinitions: readonly CommandDefinition[] = family("search", 
     name: "ft.create",
     arity: -5,
     flags: ["write", "denyoom"],
+    reaches: "createsIndex",
     cost: "request",
     summary: "Creates a search index of the hashes or JSON documents with a prefix",
     complexity: "O(F) where F is the number of fields. The index is built in the background",
     syntax:
-      "index [ON HASH | JSON] [PREFIX count prefix [prefix ...]] [SCORE score] [STOPWORDS count [word ...]] SCHEMA field [field ...]",
+      "index [ON <HASH | JSON>] [PREFIX count prefix [prefix ...]] [SCORE score] [STOPWORDS count [word [word ...]]] <SCHEMA field type [argument [argument ...]]>",
   },
   {
     ...readsContent,
@@ -45,6 +50,7 @@ export const searchDefinitions: readonly CommandDefinition[] = family("search", 
     name: "ft._list",
     arity: 1,
     flags: ["readonly"],
+    reaches: "nothing",
     summary: "Returns the names of all search indexes",
     complexity: "O(N) where N is the number of indexes",
   },
@@ -53,6 +59,7 @@ export const searchDefinitions: readonly CommandDefinition[] = family("search", 
     name: "ft.dropindex",
     arity: -2,
     flags: ["write"],
+    reaches: "dropsIndex",
     cost: "data",
     growth: "none",
     summary: "Deletes a search index, and with DD its documents",

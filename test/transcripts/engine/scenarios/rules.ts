@@ -232,5 +232,15 @@ export const ruleScenarios: readonly Scenario[] = [
     `multi XADD s IDMPAUTO p * f v g w
     multi XADD s IDMPAUTO p * g w f v`,
   ),
+  scenario(
+    "ignoredArgumentDenials, searchIndexes",
+    [11],
+    `alone KVORUM USER joe on ~* -json.get|k +@search ; KVORUM USER ann on ~* &* +@all -@search
+    multi KVORUM AS joe EVAL 'return redis.pcall("JSON.GET", "k")' 0
+    multi KVORUM AS joe EVAL 'return redis.pcall("FT.CREATE", "i", "SCHEMA", "t", "TAG")' 0
+    multi KVORUM AS joe EVAL 'return redis.acl_check_cmd("FT.SEARCH", "i", "*")' 0
+    multi KVORUM AS ann EVAL 'return {redis.pcall("FT._LIST"), redis.pcall("SET", "k", "v")}' 0
+    multi EVAL 'return {redis.pcall("FT.INFO"), redis.pcall("KVORUM", "FOR", "joe", "FT.DROPINDEX", "i")}' 0`,
+  ),
   scenario("lastExistingEntry", 10, "multi XADD s 1 f v ; XADD s 2 f v ; XDEL s 2 ; XREAD STREAMS s +"),
 ];
