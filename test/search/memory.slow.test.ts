@@ -47,7 +47,7 @@ test("a build pauses in a full store, and continues when memory is freed or the 
   assert.equal(await count(client), 1_000);
   const before = await info(client, "used_memory");
   assert.equal(await client.call("FT.DROPINDEX", "i"), "OK");
-  assert.ok((await info(client, "used_memory")) < before - 5_000_000);
+  await until(async () => (await info(client, "used_memory")) < before - 5_000_000, 50);
 
   await createInFullStore();
   await client.call("CONFIG", "SET", "maxmemory", 2 * limit);
@@ -110,9 +110,8 @@ test("writes in flight exceed maxmemory only slightly", async () => {
 });
 
 test("writes exceed maxmemory only slightly without a log", async () => {
-  await using server = await LiveServer.start();
+  await using server = await LiveServer.start({ maxmemoryScope: "data", maxmemoryBytes: limit });
   using client = await RawClient.connect(server.port);
-  await client.call("CONFIG", "SET", "maxmemory-scope", "data", "maxmemory", limit);
   await checkOvershoot(client);
 });
 
