@@ -10,7 +10,11 @@ export function* partlyWriting(state: State, databases: number, steps: Steps<unk
   // yield discards that attempt and starts again.
   yield;
   state.partlyWritten = databases;
-  yield* steps;
+  while (steps.next().done !== true) {
+    // A snapshot gets the replaced records when they are committed, and its cursor moves between the slices.
+    for (const keyspace of state.keyspaces) if (keyspace.hasUncommitted) keyspace.commit();
+    yield;
+  }
   state.partlyWritten = 0;
   state.history.wake();
 }

@@ -1,7 +1,15 @@
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
-import { type EngineClient, newestClient, show } from "../../../../test/support/engine/harness.ts";
+import {
+  argumentsOf,
+  commandOf,
+  type EngineClient,
+  newestClient,
+  show,
+} from "../../../../test/support/engine/harness.ts";
 import { lowerLimits } from "../../../../test/support/with-limits.ts";
+import { ReplyWriter } from "../../../protocol/reply-writer.ts";
+import { SnapshotImage } from "../../snapshot/image.ts";
 import { heapBytesOf } from "./definitions.ts";
 
 let c: EngineClient;
@@ -140,6 +148,31 @@ test("a query excludes more expired documents, and DD deletes more documents, th
   assert.equal(count(), "20");
   assert.equal(c.run("FT.DROPINDEX", "i", "DD"), "OK");
   assert.equal(c.run("KEYS", "*"), '["other"]');
+});
+
+test("a snapshot that advances between the slices of DD has every document", () => {
+  using _ = lowerLimits({ elementsAtOnce: 1, elementsPerSlice: 1 });
+  create("i");
+  for (let i = 0; i < 50; i++) c.run("HSET", `document${i}`, "t", "x");
+  const image = new SnapshotImage(c.engine);
+  const words = ["FT.DROPINDEX", "i", "DD"];
+  const slice = c.engine.executor.execute(commandOf(words), argumentsOf(words), 0, new ReplyWriter())!;
+  const keyspace = c.engine.keyspaces[0]!;
+  while (keyspace.records > 25) slice();
+  const saved: number[] = [];
+  const { save } = keyspace.saver!;
+  keyspace.saver!.save = function (handle) {
+    saved.push(handle);
+    return save.call(this, handle);
+  };
+  // The deleted records are already in a chunk. Otherwise the cursor would search for them forever.
+  assert.ok(!keyspace.hasUncommitted);
+  const remaining = keyspace.records;
+  while (image.next(10));
+  assert.equal(saved.length, remaining);
+  while (!slice());
+  image.close();
+  assert.equal(c.run("DBSIZE"), "0");
 });
 
 test("the number of indexes, their names and the heap of their definitions are limited", () => {
