@@ -15,7 +15,7 @@ export const searchLoads: Readonly<Record<string, (scale: number) => Load>> = {
   "search-same-prefix": () => ({
     setup: [pipeline(times(500, (i) => wordsOf(i === 0 ? "i" : `i${i}`, text))), ...documents(1, 1)],
     steps: [
-      script(`for i = 1, 2e5 do redis.call('HSET', ('k'):rep(1000), 't', i) end`),
+      single("EVAL", "for i = 1, 2e5 do redis.call('HSET', ('k'):rep(1000), 't', i) end", 0),
       count,
       single("HSET", "d1", "t", distinct(100_000)),
       count,
@@ -61,7 +61,7 @@ export const searchLoads: Readonly<Record<string, (scale: number) => Load>> = {
   "search-vectors": (scale) => ({
     setup: times(10, (i) =>
       script(
-        `local v = ('abcd'):rep(32768) for i = 1, ${70 * scale} do redis.call('HSET', '${i}:' .. i, 'v', v) end`,
+        `local v = ('abcd'):rep(32768) for i = 1, ${45 * scale} do redis.call('HSET', '${i}:' .. i, 'v', v) end`,
       ),
     ).concat(create("i", "SCHEMA v VECTOR FLAT 6 TYPE FLOAT32 DIM 32768 DISTANCE_METRIC COSINE"), count),
     steps: [
@@ -94,13 +94,13 @@ export const searchLoads: Readonly<Record<string, (scale: number) => Load>> = {
     setup: [
       ...times(10, (i) =>
         script(
-          `local k = ('k'):rep(1e4) for i = 1, ${2_200 * scale} do redis.call('HSET', k .. '${i}:' .. i, 't', 'x') end`,
+          `local k = ('k'):rep(1e4) for i = 1, ${700 * scale} do redis.call('HSET', k .. '${i}:' .. i, 't', 'x') end`,
         ),
       ),
       create("i", text),
       count,
     ],
-    steps: [succeeds(single("FT.DROPINDEX", "i", "DD"))],
+    steps: [single("BGSAVE"), succeeds(single("FT.DROPINDEX", "i", "DD"))],
   }),
 };
 

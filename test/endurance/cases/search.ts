@@ -53,11 +53,15 @@ const documents: Case = {
       async release(operator) {
         const other = await operator.redis();
         const keys = (await other.call("KEYS", "shared:*")) as string[];
-        // This script leaves too many marks, so the indexes are built again.
-        const rewrite =
-          "for i = 1, 1e5 do redis.call('HSET', KEYS[1], 'n', i) end redis.call('DEL', KEYS[1])";
         await succeed(other, [["DEL", ...keys]]);
-        await succeed(other, [["EVAL", rewrite, 1, "shared:rewritten"]]);
+        // This transaction leaves too many marks, so the indexes are built again.
+        const key = `shared:${"k".repeat(1_000)}`;
+        await succeed(other, [
+          ["MULTI"],
+          ...times(200, (i) => ["HSET", key, "n", i]),
+          ["DEL", key],
+          ["EXEC"],
+        ]);
       },
     };
   },
