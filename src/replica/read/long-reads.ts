@@ -8,6 +8,8 @@ import type { Clock } from "../../platform/clock.ts";
 import type { Origin } from "../contract.ts";
 import { WaitList } from "../hold.ts";
 
+type ReadState = Pick<State, "partlyWritten" | "limits" | "indexes">;
+
 export interface LongReadsListener {
   /** Called before each time slice. */
   beforeTurn?(): void;
@@ -20,7 +22,7 @@ export interface LongReadsListener {
  * can submit no other command while its read is running. All of them pause while a write is partly applied.
  */
 export class LongReads {
-  readonly #state: Pick<State, "partlyWritten" | "limits">;
+  readonly #state: ReadState;
   readonly #clock: Clock;
   readonly #listener: LongReadsListener;
   readonly #running = new Map<Origin, Slice>();
@@ -31,7 +33,7 @@ export class LongReads {
   #isScheduled = false;
   #isOpen = true;
 
-  constructor(state: Pick<State, "partlyWritten" | "limits">, clock: Clock, listener: LongReadsListener) {
+  constructor(state: ReadState, clock: Clock, listener: LongReadsListener) {
     this.#state = state;
     this.#clock = clock;
     this.#listener = listener;
@@ -62,7 +64,10 @@ export class LongReads {
   /** Completes all reads without yielding, because the data is about to be replaced. No write may be partly applied. */
   finishAll(): void {
     assert(this.#state.partlyWritten === 0 || this.isIdle, "a read does not see half of a write");
+    const { indexes } = this.#state;
+    indexes.mayWait = false;
     for (const [origin, slice] of this.#running) this.#run(origin, slice, Number.POSITIVE_INFINITY);
+    indexes.mayWait = true;
   }
 
   get isIdle(): boolean {
@@ -92,15 +97,19 @@ export class LongReads {
     }
     this.#listener.beforeTurn?.();
     this.#run(...first, this.#clock.monotonicMs() + limits.readMsPerTurn);
-    if (this.#running.size > 0) this.#continueSoon();
+    if (this.#running.size === 0) return;
+    if (this.#state.indexes.isWaiting) this.#clock.after(memoryPollMs, () => this.#continueSoon());
+    else this.#continueSoon();
   }
 
   /** Continues one read until the monotonic time `untilMs`. */
   #run(origin: Origin, slice: Slice, untilMs: number): void {
     const bytesBefore = allocations.bytes;
     const isAborted = origin.isGone || origin.abortsRead?.() === true;
+    const { indexes } = this.#state;
+    indexes.isWaiting = false;
     let isDone = slice(isAborted) || isAborted;
-    while (!isDone && this.#clock.monotonicMs() < untilMs) isDone = slice();
+    while (!isDone && !indexes.isWaiting && this.#clock.monotonicMs() < untilMs) isDone = slice();
     this.#count(origin, allocations.bytes - bytesBefore, isDone);
     // Reads that take turns hold their memory at the same time, so above a share of the budget one finishes first.
     if (isDone || this.#allocatedBytes < this.#state.limits.workingBytesMax / 4) this.#running.delete(origin);
@@ -115,3 +124,6 @@ export class LongReads {
     this.#held.release(origin);
   }
 }
+
+/** The pause after a query has found that it must wait for memory. */
+const memoryPollMs = 1;

@@ -38,6 +38,10 @@ export class Indexes {
   /** The keyspace whose writes must be marked; undefined while there is no content. */
   keyspace: Keyspace | undefined = undefined;
   room: Room = { freeBytes: () => Number.POSITIVE_INFINITY, awaitsRelease: () => false };
+  /** Whether a query may wait for the release of memory. Otherwise it builds as far as there is room, and then fails. */
+  mayWait = true;
+  /** Set by a query that waits for the release of memory. Further slices are useless until other events have run. */
+  isWaiting = false;
   readonly #host: Host;
   readonly #smallPages: Arena;
   readonly #contents = new Map<string, { readonly revision: number; readonly index: SearchIndex }>();
@@ -129,6 +133,7 @@ export class Indexes {
     const steps = markSteps - this.#processMarks(index, markSteps);
     if (!index.isBuilt) {
       const state = this.#buildState(index, true);
+      this.isWaiting = state === "behind";
       if (state !== "ready") return state;
       this.#change(index, () => index.build(limits.indexStepsPerSlice));
     }
@@ -225,7 +230,7 @@ export class Indexes {
 
   /** Whether a build can continue now, soon, or only after more memory is made available. */
   #buildState(index: SearchIndex, isForQuery: boolean): Readiness {
-    if (this.room.awaitsRelease(isForQuery)) return "behind";
+    if (this.mayWait && this.room.awaitsRelease(isForQuery)) return "behind";
     return index.hasPages && this.#mayGrow(buildExcessBytes) ? "ready" : "paused";
   }
 
