@@ -90,7 +90,7 @@ export function toErrorReply(error: unknown): ReplyError {
   throw original ?? error;
 }
 
-/** Whether the error is a server reply. Only those have a message that starts with the error code. */
-function isServerError({ code, message }: KvClientError): boolean {
-  return message === code || message.startsWith(`${code} `);
+/** Whether the error is a server reply. Its message starts with the error code, unless it has none, as in search. */
+function isServerError({ code, message, cause }: KvClientError): boolean {
+  return message === code || message.startsWith(`${code} `) || (code === "ERR" && cause === undefined);
 }
