@@ -30,6 +30,8 @@ interface CommonField {
   readonly isIndexed: boolean;
   readonly indexesEmpty: boolean;
   readonly indexesMissing: boolean;
+  /** Set by WITHSUFFIXTRIE, which is only reported, because it changes no result. */
+  readonly hasSuffixTrie?: true;
 }
 
 export interface TextField extends CommonField {

@@ -25,8 +25,8 @@ export interface IndexStatistics {
 type Value = string | number | readonly Value[] | ((out: ReplyWriter) => void);
 type Entries = Readonly<Record<string, Value>>;
 
-/** Longer text is written as a bulk string, because clients limit the length of a line. */
-const simpleText = /^[^\r\n]{0,1024}$/;
+/** Other text is written as a bulk string, because clients limit the length of a line, and decode it as UTF-8. */
+const simpleText = /^[ -~]{0,1024}$/;
 
 /**
  * Writes the reply of FT.INFO. Up to `stopwords_list`, the entries have the positions at which node-redis 4 reads them.
@@ -90,6 +90,7 @@ function attribute(field: Field): Value {
     UNF: field.isUnnormalized,
     NOSTEM: field.type === "TEXT" && !field.isStemmed,
     NOINDEX: !field.isIndexed,
+    WITHSUFFIXTRIE: field.hasSuffixTrie,
     INDEXEMPTY: field.indexesEmpty,
     INDEXMISSING: field.indexesMissing,
   }).flatMap(([flag, isSet]) => (isSet ? [flag] : []));

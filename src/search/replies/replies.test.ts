@@ -163,6 +163,7 @@ test("FT.INFO describes the options and flags of each field", () => {
     ["TEXT", { WEIGHT: 1 }, []],
     ["TEXT WEIGHT 2.5 NOSTEM SORTABLE NOINDEX", { WEIGHT: 2.5 }, ["SORTABLE", "NOSTEM", "NOINDEX"]],
     ["TAG SEPARATOR \n CASESENSITIVE INDEXEMPTY", { SEPARATOR: "\n" }, ["CASESENSITIVE", "INDEXEMPTY"]],
+    ["TAG WITHSUFFIXTRIE", { SEPARATOR: "," }, ["WITHSUFFIXTRIE"]],
     ["NUMERIC SORTABLE", {}, ["SORTABLE", "UNF"]],
     ["GEO INDEXMISSING", {}, ["INDEXMISSING"]],
     [

@@ -55,7 +55,7 @@ test("each type of field has its options and defaults", () => {
     ],
     [
       "TEXT WITHSUFFIXTRIE INDEXEMPTY SORTABLE UNF NOINDEX",
-      { ...text, ...unnormalized, indexesEmpty: true, isIndexed: false },
+      { ...text, ...unnormalized, indexesEmpty: true, isIndexed: false, hasSuffixTrie: true },
     ],
     ["TAG", tag],
     [

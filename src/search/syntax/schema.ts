@@ -113,8 +113,8 @@ function parseField(args: SearchArguments, id: number, paths: SearchPaths | unde
     else if (type === "TEXT" && args.accept("PHONETIC")) throw unsupported("PHONETIC");
     else if (type === "TAG" && args.accept("SEPARATOR")) tag.separator = parseSeparator(args);
     else if (type === "TAG" && args.accept("CASESENSITIVE")) tag.isCaseSensitive = true;
-    // WITHSUFFIXTRIE does not change any result.
-    else if (!(hasStrings && args.accept("WITHSUFFIXTRIE"))) break;
+    else if (hasStrings && args.accept("WITHSUFFIXTRIE")) Object.assign(common, { hasSuffixTrie: true });
+    else break;
   }
   if (common.isSortable && (type === "NUMERIC" || tag.isCaseSensitive || paths !== undefined))
     common.isUnnormalized = true;
