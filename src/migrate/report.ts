@@ -34,6 +34,8 @@ export class ImportReport {
   expired = 0;
   /** Number of function libraries that were loaded. */
   libraries = 0;
+  /** Names of the search indexes that were created. */
+  readonly indexes: Set<string> = new Set();
   /** Names of the users that were created. `roles` lists the roles that were created. */
   readonly users: string[] = [];
   readonly roles: string[] = [];

@@ -1,6 +1,13 @@
 import { limits } from "../base/limits.ts";
 import { Crc64 } from "./crc64.ts";
-import { codes, delimiterBytes, type FileSink, isDelimiterPrefix, type KeyMetadata } from "./file.ts";
+import {
+  codes,
+  delimiterBytes,
+  type FileSink,
+  isDelimiterPrefix,
+  type KeyMetadata,
+  omittedField,
+} from "./file.ts";
 import { RdbInput, readLength, readText, type Steps } from "./input.ts";
 import { skipKeyMetadata, skipModule } from "./module-parts.ts";
 import { readValue } from "./read-value.ts";
@@ -167,7 +174,8 @@ function* readCode(input: RdbInput, code: number, metadata: KeyMetadata, sink: F
       while (!input.hasTexts(2)) yield;
       input.text(first);
       input.text(second);
-      sink.aux(first.toString(), second.toString());
+      if (first.toString() === omittedField) sink.skipped(`${second.toString()}, which the file omits`);
+      else sink.aux(first.toString(), second.toString());
       return;
     case codes.functions:
       yield* readText(input, first);

@@ -72,11 +72,12 @@ async function printReport(report: ImportReport, options: ImportOptions, seconds
   // With --follow, users are transferred more than once.
   const notes = [...new Set(report.notes)].map((note) => report.forDestination(note));
   const skipped = report.skipped.map((what) => report.forDestination(what));
+  const indexes = [...report.indexes].sort();
   const { isVerifying, asJson } = options;
   if (asJson) {
     const counts = isVerifying
       ? { same }
-      : { copied, again, removed, same, expired, libraries, users, roles };
+      : { copied, again, removed, same, expired, libraries, indexes, users, roles };
     const result = {
       ...counts,
       notes: [...notes, ...report.warnings],
@@ -91,6 +92,7 @@ async function printReport(report: ImportReport, options: ImportOptions, seconds
     for (const what of skipped) await write(process.stderr, `not copied: ${visible(what)}\n`);
     const lines = [isVerifying ? compared(report) : summary(report, seconds, options.isFollowing)];
     if (libraries > 0) lines.push(`function libraries loaded: ${libraries}`);
+    if (indexes.length > 0) lines.push(`search indexes created: ${indexes.join(", ")}`);
     if (roles.length > 0) lines.push(`roles created: ${roles.join(", ")}`);
     if (users.length > 0) lines.push(`users created: ${users.join(", ")}`);
     await write(process.stdout, `${visible([...lines, ...notes].join("\n"))}\n`);

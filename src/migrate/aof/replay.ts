@@ -89,6 +89,10 @@ export class Replay {
       this.#db = Number(words[1]);
       return;
     }
+    if (name.startsWith("FT.")) {
+      this.#report.skip(`${name} ${words[1]} in the AOF: only a running server provides search indexes`);
+      return;
+    }
     const db = this.#db;
     if (db >= limits.databasesMax && (name === "FLUSHALL" || name === "FLUSHDB")) {
       if (name === "FLUSHALL") this.#store.execute(0, words);

@@ -3,11 +3,13 @@ import { writeTo } from "../../log/file-helpers.ts";
 import type { DiskFile } from "../../platform/disk/disk.ts";
 import { ReplyError } from "../../protocol/reply.ts";
 import { decodeDump } from "../../rdb/dump.ts";
+import { omittedField, omittedIndexes } from "../../rdb/file.ts";
 import { type StreamState, valueTypes } from "../../rdb/value.ts";
 import { type RdbVersion, redis7Version, valkeyVersion } from "../../rdb/version.ts";
 import { RdbWriter } from "../../rdb/write-file.ts";
 import { type ClusterKeys, isUnsupported, type SendCommand } from "../cluster-keys.ts";
 import { type DumpedKey, findKeys, isAbsent, problemOf } from "../compare.ts";
+import { indexNamesOf } from "../indexes/transfer.ts";
 import { groupsOf } from "../key-pages.ts";
 import { librariesOf } from "../libraries.ts";
 import { readValue } from "../read-value.ts";
@@ -53,7 +55,9 @@ export async function writeRdb(
   const hasFieldTtls = (await cluster.callShards(["INFO", "keyspace"])).join().includes(",subexpiry=");
   const libraries = await librariesOf(cluster);
   const version = versionFor(server, hasFieldTtls, libraries.length > 0);
-  const writer = new RdbWriter(version, { "redis-bits": "64" });
+  const names = await indexNamesOf(cluster);
+  const indexes = names instanceof ReplyError ? "the search indexes" : omittedIndexes(names);
+  const writer = new RdbWriter(version, { "redis-bits": "64", ...(indexes && { [omittedField]: indexes }) });
   for (const code of libraries) writer.library(code);
   const file = new FileOfKeys(out, writer, server);
   const leased = await SourceLeases.read((db, words) => cluster.call(db, words), [...databases.keys()]);
@@ -66,6 +70,7 @@ export async function writeRdb(
   }
   await file.end();
   const omitted = await omissionsOf(cluster, leased);
+  if (indexes !== "") omitted.push(`${indexes}: kvorum import copies them to a running server`);
   if (file.hasAssignedReleased)
     omitted.push(
       "the release of stream entries by XNACK, which Valkey lacks: a consumer with an empty name owns them",

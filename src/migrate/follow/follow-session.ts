@@ -60,13 +60,15 @@ export class FollowSession {
   }
 
   async #follow(): Promise<void> {
-    const { source, feed, control } = this.#parts;
+    const { source, feed, metadata, control } = this.#parts;
     let comparedCommands: number | undefined;
     let nextCheckMs = 0;
     let streamsMs = 0;
     while (!control.isFinishRequested) {
       if (systemClock.monotonicMs() >= nextCheckMs) {
         await this.#checkTopology();
+        for (const problem of await metadata.indexes.transferChanges(source))
+          control.notice(`not copied: ${visible(problem)}`);
         const startMs = systemClock.monotonicMs();
         const { streamCommands } = await feed.poll();
         if (streamCommands !== comparedCommands) {

@@ -1,6 +1,5 @@
 import { UsageError } from "../../base/errors.ts";
-import { ReplyError } from "../../protocol/reply.ts";
-import { visible } from "../../remote/escape.ts";
+import { IndexTransfer } from "../indexes/transfer.ts";
 import { LibraryTransfer, librariesOfSource } from "../libraries.ts";
 import type { SourceParts } from "../source.ts";
 import type { RulesByName } from "../users/accounts.ts";
@@ -12,8 +11,9 @@ import { SourceLeases } from "./leased-keys.ts";
 import { type RedisSource, replicationIdIn } from "./redis-source.ts";
 import { checkRevision, raiseRevision } from "./revisions.ts";
 
-/** Copies or compares what a running server has besides its keys: revision, leases, functions and users. */
+/** Copies or compares what a running server has besides its keys: revision, leases, functions, users and indexes. */
 export class MetadataTransfer {
+  readonly indexes: IndexTransfer;
   readonly #parts: SourceParts;
   readonly #mode: "copy" | "compare";
   /** The libraries and users that earlier transfers of this import have found in the source. */
@@ -23,6 +23,7 @@ export class MetadataTransfer {
   #skipped: string[] = [];
 
   constructor(parts: SourceParts, mode: "copy" | "compare") {
+    this.indexes = new IndexTransfer(parts, mode);
     this.#parts = parts;
     this.#mode = mode;
   }
@@ -37,7 +38,7 @@ export class MetadataTransfer {
     return source.isKvorum ? this.#leasedKeys(source, databases) : undefined;
   }
 
-  /** Transfers functions and users, and reports what cannot be copied. */
+  /** Transfers functions, users and indexes, and reports what cannot be copied. */
   async transfer(source: RedisSource, leases: SourceLeases | undefined): Promise<void> {
     const parts = this.#parts;
     parts.report.clearSkipped(this.#skipped.splice(0));
@@ -45,7 +46,7 @@ export class MetadataTransfer {
     for (const [db, key] of leases?.keys ?? []) parts.report.add(withoutLease, db, key);
     if (!parts.skipsFunctions) await this.#transferLibraries(source);
     if (!parts.skipsUsers) await this.#transferUsers(source);
-    await this.#reportSearchIndexes(source);
+    for (const problem of await this.indexes.transfer(source)) parts.report.skip(problem);
     if (!source.isKvorum && infoField(source.info, "master_link_status") === "down")
       parts.report.skip(
         `the latest writes: ${source.address} is a replica that is disconnected from its primary; import from the primary`,
@@ -98,14 +99,6 @@ export class MetadataTransfer {
       else if (problem !== "") report.notes.push(`not transferred: ${problem}`);
     } else if (isRequired) report.skip(await checkRevision(cluster, leased.revision));
     return leased;
-  }
-
-  /** Reports the search module's indexes as not copied. They are not keys, so SCAN does not find them. */
-  async #reportSearchIndexes(source: RedisSource): Promise<void> {
-    if (!/^module:name=search,/m.test(source.info)) return;
-    const reply = await source.call(0, ["FT._LIST"]);
-    const names = reply instanceof ReplyError ? [reply.message] : [...(reply as Iterable<unknown>)];
-    if (names.length > 0) this.#parts.report.skip(`search indexes: ${visible(names.join(", "))}`);
   }
 }
 

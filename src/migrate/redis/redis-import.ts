@@ -7,8 +7,8 @@ import { MetadataTransfer } from "./metadata-transfer.ts";
 import { RedisSource } from "./redis-source.ts";
 
 /**
- * Imports the keys, functions and users of a running Redis, Valkey or kvorum, or compares them with the
- * cluster's.
+ * Imports the keys, functions, users and indexes of a running Redis, Valkey or kvorum, or compares them with
+ * the cluster's.
  */
 export class RedisImport implements Source {
   readonly #parts: SourceParts;
