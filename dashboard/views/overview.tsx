@@ -5,6 +5,7 @@ import { Charts } from "./charts.tsx";
 import { Events } from "./events.tsx";
 import { Guarantees } from "./guarantees.tsx";
 import { HealthBanner } from "./health.tsx";
+import { Indexes } from "./indexes.tsx";
 import { Members } from "./members.tsx";
 import { Shards } from "./shards.tsx";
 
@@ -40,6 +41,7 @@ function Overview({
       />
       {sharding && <Shards sharding={sharding} />}
       <Members members={members} info={info} quorums={quorums} />
+      <Indexes members={members} />
       <Charts />
       <div class="columns">
         <Events />

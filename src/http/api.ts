@@ -26,6 +26,13 @@ export interface Overview {
   readonly sharding?: Sharding;
   /** The number of databases. Absent in releases before 0.3.0, which have 16. */
   readonly databases?: number;
+  /**
+   * The search indexes for which the user may execute FT.INFO; absent if there are none. Those that are being built come
+   * first, then those with failures.
+   */
+  readonly indexes?: readonly IndexInfo[];
+  /** Whether `indexes` is truncated. */
+  readonly hasMoreIndexes?: boolean;
   readonly figures: NodeMetrics;
   readonly samples: readonly Sample[];
   /** The sequence number of the latest event. */
@@ -106,6 +113,22 @@ export interface MergeInfo extends Pick<SplitInfo, "percent" | "obstacle"> {
   readonly shard: number;
   readonly into: number;
   readonly phase: "copying" | "switching" | "removing" | "canceling";
+}
+
+/** The responding member's copy of a search index. Its strings have one character per byte. */
+export interface IndexInfo {
+  readonly name: string;
+  readonly keyType: "HASH" | "JSON";
+  readonly prefixes: readonly string[];
+  readonly documents: number;
+  readonly bytes: number;
+  /** The number of keys that were not indexed because of an invalid value. */
+  readonly failures: number;
+  readonly lastFailure?: { readonly key: string; readonly error: string };
+  /** The completed part of the build, from 0 to 1. */
+  readonly progress: number;
+  /** Whether the build has paused because the member has reached maxmemory. */
+  readonly isPaused: boolean;
 }
 
 export interface MemberDetails {

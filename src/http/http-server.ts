@@ -6,7 +6,13 @@ import { listenOnAll } from "../platform/net/listener-set.ts";
 import type { Listener, Stream, StreamHandler } from "../platform/net/net.ts";
 import { finalHttpResponse } from "../platform/net/tls-port.ts";
 import { hostOf } from "../server/access/host.ts";
-import { type Access, accessOf, loginChallenge } from "../server/access/http-login.ts";
+import {
+  type Access,
+  accessOf,
+  loginChallenge,
+  permissionOf,
+  senderOf,
+} from "../server/access/http-login.ts";
 import { etcdHealth, unreadiness } from "../server/cluster/readiness.ts";
 import type { ServerContext } from "../server/context.ts";
 import { executeCommands, follow } from "./commands.ts";
@@ -203,11 +209,12 @@ export class HttpServer {
     if (stream === undefined) return undefined;
     switch (`${request.method} ${path}`) {
       case "GET /api/overview": {
-        const access = await this.#accessOf(request);
+        const user = await senderOf(this.#server, request, stream);
+        const access = permissionOf(this.#server, user);
         if (access !== "allowed")
           throw new HttpError(access === "unknown" ? 401 : 403, deniedTexts[access], true);
         const query = new URL(request.url!, "http://node").searchParams;
-        return json(observer.overview(Number(query.get("since")), Number(query.get("event"))));
+        return json(observer.overview(user!, Number(query.get("since")), Number(query.get("event"))));
       }
       case "POST /api/commands":
         return json(

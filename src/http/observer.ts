@@ -8,6 +8,7 @@ import { unreadiness } from "../server/cluster/readiness.ts";
 import { type MemberInfo, type Topology, topologyOf } from "../server/cluster/topology.ts";
 import type { ServerContext } from "../server/context.ts";
 import type { ClusterInfo, MemberDetails, NodeMetrics, Overview } from "./api.ts";
+import { indexesFor } from "./indexes.ts";
 import { Journal } from "./journal.ts";
 import { Samples } from "./samples.ts";
 import { ShardObserver } from "./shard-observer.ts";
@@ -39,10 +40,10 @@ export class Observer {
   }
 
   /**
-   * Returns the current state, the samples newer than `sinceMs`, and the events numbered higher than
+   * Returns the current state as `user` may see it, the samples newer than `sinceMs`, and the events numbered higher than
    * `sinceEvent`.
    */
-  overview(sinceMs: number, sinceEvent: number): Overview {
+  overview(user: string, sinceMs: number, sinceEvent: number): Overview {
     const server = this.#server;
     const { events } = this.#journal;
     const sharding = this.#shards.current();
@@ -57,6 +58,7 @@ export class Observer {
       cluster: clusterOf(server),
       ...(sharding && { sharding }),
       databases: server.engineSettings.databases,
+      ...indexesFor(server, user),
       figures: nodeMetricsOf(server),
       samples: this.#samples.since(sinceMs),
       lastEvent: events.last,

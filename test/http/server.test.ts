@@ -156,7 +156,7 @@ test("the overview marks a member that is registered but has never started", asy
   const run = await cluster.startNode("n1", { members: [voter("n1"), awaited] });
   await using node = await VirtualNode.start(cluster.time, {}, run.durable.replica);
   const observer = new Observer(node.server);
-  const { members } = observer.overview(0, 0).cluster;
+  const { members } = observer.overview("default", 0, 0).cluster;
   observer.close();
   assert.deepEqual(
     members.map(({ isAwaited }) => isAwaited),

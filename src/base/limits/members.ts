@@ -97,6 +97,8 @@ export const memberLimits = {
    * descriptors are left for clients.
    */
   httpConnectionsMax: 100,
+  /** Maximum number of search indexes in an overview, which a dashboard requests from every member each second. */
+  overviewIndexesMax: 100,
   /** Timeout for receiving an HTTP monitoring request, which has one line and a few headers. */
   httpRequestMsMax: 10_000,
   /**

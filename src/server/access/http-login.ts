@@ -48,11 +48,12 @@ export async function accessOf(
   request: IncomingMessage,
   stream: Stream,
 ): Promise<Access> {
-  const name = await senderOf(server, request, stream);
-  return name === undefined ? "unknown" : permissionOf(server, name);
+  return permissionOf(server, await senderOf(server, request, stream));
 }
 
-function permissionOf({ access }: ServerContext, name: string): Access {
+/** Like `accessOf`, for a result of `senderOf`. */
+export function permissionOf({ access }: ServerContext, name: string | undefined): Access {
+  if (name === undefined) return "unknown";
   const user = access.users.get(name);
   return user !== undefined && denialOf(user, info, request) === undefined ? "allowed" : "forbidden";
 }
