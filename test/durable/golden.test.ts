@@ -90,6 +90,10 @@ const inSnapshot: readonly (readonly [number, readonly (string | Buffer)[]])[] =
   ],
   [0, ["JSON.SET", "document", "$.text", JSON.stringify("x".repeat(1_300))]],
   [0, ["JSON.MSET", "document", "$.all[0]", "0.25", "document", "$.added", "[]"]],
+  [0, "FT.CREATE documents ON JSON PREFIX 1 doc STOPWORDS 0 SCHEMA $.n AS n NUMERIC SORTABLE".split(" ")],
+  [0, "FT.CREATE dropped PREFIX 1 indexed: SCHEMA n NUMERIC".split(" ")],
+  [0, ["HSET", "indexed:valid", "n", "1"]],
+  [0, ["HSET", "indexed:invalid", "n", "one"]],
 ];
 /** Commands from a client of another member that has not got its reply yet. */
 const waiting: readonly (readonly string[])[] = [
@@ -110,6 +114,8 @@ const inLog: readonly (readonly [number, readonly (string | Buffer)[]])[] = [
   [1, ["BITFIELD", "large bitmap", "INCRBY", "u8", "0", "2", "SET", "u8", "4294967288", "1"]],
   [0, ["JSON.NUMINCRBY", "document", "$.n", "9007199254740992"]],
   [0, ["JSON.DEL", "document", "$.long[?(@ =~ '2$')]"]],
+  [0, ["FT.DROPINDEX", "dropped", "DD"]],
+  [0, "FT.CREATE texts SCHEMA t TEXT v VECTOR FLAT 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2".split(" ")],
   [33, ["COPY", "high database", "copied", "DB", "16"]],
   [0, storeReceivers("receivers with a pattern", "1", "n*", "3")],
   [
