@@ -14,6 +14,10 @@ export interface Store {
   loseLeader(): Promise<void>;
 }
 
+export function urlOf({ host, port }: Address): string {
+  return `redis://${host}:${port}`;
+}
+
 const ids = ["n1", "n2", "n3"];
 /** On a busy machine, starting the members takes most of this time. */
 const timeout = 120_000;
