@@ -50,27 +50,23 @@ function forEachMatch(
   let limit = firstLimit;
   let candidates = condition.estimate(limit);
   for (; candidates > limit; candidates = condition.estimate(limit)) limit *= limitFactor;
-  const isNew = newnessTest(candidates, index.idLimit);
-  condition.forEachCandidate((id) => {
+  const test = (id: number): void => {
     meter.spend(stepsPerCandidate);
-    const score = isNew(id) ? condition.score(id) : noMatch;
+    const score = condition.score(id);
     if (score !== noMatch) visit(id, score);
-  });
-}
-
-/** Returns a function that is true the first time that it gets an ID. Its cost depends on `count`, not on `idLimit`. */
-function newnessTest(count: number, idLimit: number): (id: number) => boolean {
-  if (count < 2) return () => true;
-  if (count * idsPerSetEntry < idLimit) {
-    const seen = new Set<number>();
-    return (id) => seen.size < seen.add(id).size;
-  }
-  const bits = new Int32Array((idLimit >>> 5) + 1);
-  return (id) => {
-    const before = bits[id >>> 5]!;
-    bits[id >>> 5] = before | (1 << id);
-    return (before & (1 << id)) === 0;
   };
+  meter.spend(candidates * stepsPerListedCandidate);
+  if (candidates * idsPerSetEntry < index.idLimit) {
+    const ids = new Set<number>();
+    condition.forEachCandidate((id) => ids.add(id));
+    for (const id of ids) test(id);
+    return;
+  }
+  // The order of IDs is mostly that of the documents in memory, which avoids cache misses.
+  const bits = new Int32Array((index.idLimit >>> 5) + 1);
+  condition.forEachCandidate((id) => (bits[id >>> 5]! |= 1 << id));
+  for (let word = 0; word < bits.length; word++)
+    for (let rest = bits[word]!; rest !== 0; rest &= rest - 1) test(32 * word + 31 - Math.clz32(rest & -rest));
 }
 
 function sortValues(context: Context, { by }: Sort): (id: number) => RankValue {
@@ -108,5 +104,6 @@ const noDistances: Hit["distances"] = new Map();
 const firstLimit = 64;
 const limitFactor = 8;
 /** Adding an ID to a set takes about as long as clearing the bits of this many. */
-const idsPerSetEntry = 1_024;
+const idsPerSetEntry = 256;
+const stepsPerListedCandidate = 15;
 const hitBytes = 150;
