@@ -200,7 +200,7 @@ async function build(bench: Bench): Promise<Figure[]> {
 
 async function untilBuilt({ port }: Server): Promise<void> {
   do await sleep(50);
-  while ((await infoNumber(port, "search_indexing")) !== 0);
+  while ((await infoNumber(port, "search_number_of_active_indexes_indexing")) !== 0);
 }
 
 async function compare(bench: Bench, label: string, ours: Run, peer: Run): Promise<Figure[]> {
