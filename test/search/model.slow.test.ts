@@ -7,7 +7,14 @@ import { testSize } from "../support/test-size.ts";
 import { lowerLimits } from "../support/with-limits.ts";
 
 /** With these limits, builds, queries and writes of a few documents take several slices. */
-const sliced = { indexStepsPerSlice: 1, elementsAtOnce: 2, elementsPerSlice: 2, editedBytesMax: 128 };
+const sliced = {
+  indexStepsPerSlice: 1,
+  indexBacklogStepsMax: 1,
+  searchDeletedKeyBytes: 16,
+  elementsAtOnce: 2,
+  elementsPerSlice: 2,
+  editedBytesMax: 128,
+};
 
 const writes =
   `HSET HSETNX HDEL HINCRBY HINCRBYFLOAT HGETDEL HPEXPIRE HGETEX HSETEX HPERSIST JSON.SET JSON.MERGE JSON.MSET

@@ -91,7 +91,7 @@ export class SearchModel {
       { weight: 15, run: () => this.#write(this.#drawRareCommand()) },
       { weight: 8, run: () => this.#fill() },
       { weight: 8, run: () => this.#snapshot() },
-      { weight: this.#options.fragments ? 8 : 0, run: () => this.#fragment() },
+      { weight: this.#options.fragments ? 4 : 0, run: () => this.#fragment() },
     ];
     try {
       this.#fill();
@@ -148,15 +148,16 @@ export class SearchModel {
   }
 
   #fragment(): void {
-    const keys = Array.from({ length: 2_000 }, (_, number) => `doc:a:large${number}`);
+    const keys = Array.from({ length: 4_000 }, (_, number) => `doc:a:large${number}`);
     const title = (key: string): string => key.slice(-9).padEnd(1_000, "x");
     for (const [at, key] of keys.entries()) {
-      if (at % 500 === 0) this.#fill();
+      if (at % 2_000 === 0) this.#fill();
       if (at % 2 === 0) this.#write(["HSET", key, "title", title(key)]);
       else this.#write(["JSON.SET", key, "$", `{"title":"${title(key)}"}`]);
     }
-    this.#write(["DEL", ...keys]);
+    this.#write(["DEL", ...keys.filter((_, at) => at % 50 > 1)]);
     this.#busy.engine.context.isTight = true;
+    for (let steps = 0; steps < 20; steps++) this.#busy.engine.maintain();
   }
 
   #drawCreate(): Words {
