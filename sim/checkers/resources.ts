@@ -56,7 +56,7 @@ export function boundsAtRest(nodes: number): Bounds {
     "History.used": limits.databases,
     ...each("RecentWaiters.commands RecentReads RecentSpans.reach Accesses.reportBytes", any),
     // Each arena may have used every page number. `arenaBytes` and `tableBytes` measure the pages that they still hold.
-    ...each("Arena PagePool.users", any),
+    ...each("Arena PagePool.users BorrowedPages.users", any),
     "tables.settings": any,
     tableBytes: 2 * nodeBytesMax,
     ...each("tables.scriptTime tables.scriptGrowth", 1),

@@ -39,7 +39,9 @@ export const uncomparedCommands: readonly Maker[] = [
     LEASE KEYS <lease>; LEASE ID leased; LEASE LIST; LOCK ACQUIRE lock <lease> TIMEOUT 5; LOCK TRY lock <lease>
     LOCK RELEASE lock <lease>; LOCK HOLDER lock; LOCK LIST; SESSION OPEN 1000; SESSION CLOSE 999999
     PUBLISH channel text; SPUBLISH channel text; WAITAOF 0 0 1; CONSISTENCY AWAIT 1 5
-    SET expiring 1 PX 1; SET expiring 1 PX 9; GET expiring; HSETEX fields PX 3 FIELDS 1 f 1; HGETALL fields`,
+    SET expiring 1 PX 1; SET expiring 1 PX 9; GET expiring; HSETEX fields PX 3 FIELDS 1 f 1; HGETALL fields
+    FT.CREATE index PREFIX 2 { -{ SCHEMA a TAG b TEXT f NUMERIC; FT.SEARCH index *; FT.SEARCH index -a NOCONTENT
+    FT.INFO index; FT._LIST; FT.DROPINDEX index`,
   ),
   ...makersOf(
     1,

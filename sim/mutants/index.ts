@@ -17,6 +17,7 @@ import { reads } from "./reads.ts";
 import { replication } from "./replication.ts";
 import { replies } from "./replies.ts";
 import { resources } from "./resources.ts";
+import { search } from "./search.ts";
 import { sessions } from "./sessions.ts";
 import { shards } from "./shards.ts";
 import { stateCheck } from "./state-check.ts";
@@ -44,6 +45,7 @@ export const mutants: readonly Mutant[] = [
   ...coordination,
   ...applications,
   ...caching,
+  ...search,
   ...etcd,
   ...stateCheck,
   ...shards,

@@ -118,7 +118,7 @@ function timeOutLostClients(server: Server): void {
   }
 }
 
-/** Deletes all keys, histories, scripts, functions and sessions. Leases expire. Errors are ignored, because the next census shows what is left. */
+/** Deletes all keys, indexes, histories, scripts, functions and sessions. Leases expire. Errors are ignored, because the next census shows what is left. */
 async function deleteData({ engine, server }: RestingMember, command: "DEL" | "FLUSHALL"): Promise<void> {
   const { keyspaces, history, scripts, sessions, etcdDatabase } = engine;
   const send = (db: number, ...words: readonly CallArgument[]): Promise<Reply> =>
@@ -131,6 +131,7 @@ async function deleteData({ engine, server }: RestingMember, command: "DEL" | "F
     if (Array.isArray(keys) && keys.length > 0) void send(db, "DEL", ...(keys as Buffer[]));
   }
   for (const { db } of keyspaces) if (history.isKept(db)) void send(db, "ETCD", "STOPHISTORY");
+  for (const { name } of engine.indexes.all) void send(0, "FT.DROPINDEX", name);
   if (engine.functions.bytes > 0) void send(0, "FUNCTION", "FLUSH");
   if (scripts.count > 0) void send(0, "SCRIPT", "FLUSH");
   for (const { id } of [...sessions.all()]) void send(0, "SESSION", "CLOSE", id);

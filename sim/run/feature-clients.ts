@@ -8,8 +8,9 @@ import { ExpiryClient } from "./expiry/expiry-client.ts";
 import type { FeatureClient } from "./feature-client.ts";
 import type { SimNode } from "./node.ts";
 import { clientPort } from "./node-server.ts";
+import { SearchClient } from "./search/search-client.ts";
 
-export const features = ["caching", "expiry", "returns"] as const;
+export const features = ["caching", "expiry", "returns", "search"] as const;
 export type Feature = (typeof features)[number];
 
 export interface FeatureParts {
@@ -35,6 +36,15 @@ export function clientOf(feature: Feature, { world, nodes, ...parts }: FeaturePa
         ...{ ...parts, random, database: 7, process: new SimProcess(feature, scheduler, random) },
         pickAddress,
         isUpgraded: () => nodes.some(({ alive }) => alive?.engine?.rules.guardedReturns),
+      });
+    case "search":
+      return new SearchClient({
+        ...{ ...parts, scheduler, random, pickAddress },
+        hasRestarted: (address) =>
+          nodes.some(
+            ({ id, alive }) =>
+              address === `${id}:${clientPort}` && (alive?.directory?.identity.boot ?? 0) > 1,
+          ),
       });
   }
 }

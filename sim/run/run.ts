@@ -7,6 +7,7 @@ import { lowerLimits } from "../../test/support/with-limits.ts";
 import { type Violation, Violations } from "../checkers/checker.ts";
 import { checkHistory, type Judgement } from "../checkers/history.ts";
 import { checkList, journalKey, queueKey } from "../checkers/lists.ts";
+import { QueryChecker } from "../checkers/queries.ts";
 import { showOperation } from "../checkers/show.ts";
 import type { SimMachine } from "../machine/machine.ts";
 import { calmNetwork } from "../network/network.ts";
@@ -119,6 +120,7 @@ export class SimRun {
   #ofLists: readonly Violation[] = [];
   #ofResources: readonly Violation[] = [];
   readonly #reached = new FaultCounts();
+  readonly #queries = new QueryChecker((state) => this.#reached.count(state));
   readonly #progress: Progress;
 
   constructor(seed: number, options: RunOptions = {}, progress: Progress = new Progress()) {
@@ -206,6 +208,7 @@ export class SimRun {
   async run(): Promise<RunResult> {
     using _limits = lowerLimits(this.#limits);
     using _slices = sliceEtcdRequests();
+    using _queries = this.#queries.observe();
     using readGroups = new ReadGroupCounter();
     observeReached((point) => this.#reached.count(point));
     using greedy = this.#leaksSessions
@@ -427,6 +430,7 @@ export class SimRun {
         ...this.#featureClients.flatMap((client) => client.finish()),
         ...(this.#programs?.finish() ?? []),
         ...this.#watch.finish(),
+        ...this.#queries.finish(),
         ...judgements.flatMap(({ violations }) => violations),
       ],
       traceHash: world.trace.hash,

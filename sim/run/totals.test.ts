@@ -1,11 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { simLimits } from "../limits.ts";
-import { points } from "./points.ts";
 import type { RunResult } from "./run.ts";
-import { Totals } from "./totals.ts";
-
-const names = Object.values(points).flatMap((ofFile) => Object.keys(ofFile));
+import { pointNames as names, Totals } from "./totals.ts";
 
 function runThatReached(...reached: string[]): RunResult {
   return {

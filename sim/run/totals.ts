@@ -1,6 +1,7 @@
 import { simLimits } from "../limits.ts";
 import { points } from "./points.ts";
 import type { RunResult } from "./run.ts";
+import { searchStates } from "./search/states.ts";
 
 /** Aggregates the results of many runs into a report. */
 export class Totals {
@@ -88,4 +89,5 @@ ${this.#undecided} keys too tangled for the search for an order, judged by repla
   }
 }
 
-const pointNames: readonly string[] = Object.values(points).flatMap((ofFile) => Object.keys(ofFile));
+/** The named states that runs of a single Raft group must reach. */
+export const pointNames: readonly string[] = [...Object.values(points), searchStates].flatMap(Object.keys);

@@ -2,6 +2,7 @@ import { lowerLimits } from "../../test/support/with-limits.ts";
 import { ElementChecker } from "../checkers/applications/elements.ts";
 import { Violations } from "../checkers/checker.ts";
 import { checkHistory } from "../checkers/history.ts";
+import { QueryChecker } from "../checkers/queries.ts";
 import { checkCounterOrder } from "../checkers/shards/counter-order.ts";
 import { SessionIds } from "../checkers/shards/session-ids.ts";
 import type { Operation } from "../history/history.ts";
@@ -37,6 +38,7 @@ export abstract class NodesRun {
   readonly #history: Operation[] = [];
   readonly #sessionIds = new SessionIds();
   readonly #elements = new ElementChecker();
+  readonly #queries = new QueryChecker((state) => this.world.faults.count(state));
   readonly #crashes = new Violations("crash");
 
   constructor(seed: number, options: RunOptions, progress: Progress = new Progress()) {
@@ -78,6 +80,7 @@ export abstract class NodesRun {
 
   async run(): Promise<RunResult> {
     using _ = lowerLimits({ ...wholeNodeLimits, ...this.plan.limits });
+    using _queries = this.#queries.observe();
     try {
       await this.runPhases();
     } catch (error) {
@@ -131,7 +134,9 @@ export abstract class NodesRun {
       violations: [
         ...this.#crashes.all,
         ...own.violations,
-        ...[this.observer, this.#sessionIds, this.#elements].flatMap((checker) => checker.finish()),
+        ...[this.observer, this.#sessionIds, this.#elements, this.#queries].flatMap((checker) =>
+          checker.finish(),
+        ),
         ...judgements.flatMap(({ violations }) => violations),
         ...[...checkCounterOrder(history, isCounter), ...this.violations.all],
       ],

@@ -21,6 +21,7 @@ export class ShardObserver<Node extends NodeView = NodeView> {
   readonly #states = new Violations("states");
   readonly #memory = new Violations("memory");
   readonly #keys = new Violations("keys");
+  readonly #queries = new Violations("queries");
   /** For each node, the step count of its process and its applied index when it was last observed. */
   readonly #seen: { steps: number; index: number }[];
   /** The first state hash of each shard at each index, and the node that had it. */
@@ -50,6 +51,7 @@ export class ShardObserver<Node extends NodeView = NodeView> {
       // A new shard's first entry is a configuration, after which its state still names the parent.
       if (seen.index === member.placed.index) continue;
       this.#owners.applied(seen.index, node.ownership!, member.store.revision);
+      this.#checkIndexes(node);
       if (seen.index % hashEvery === 0) this.#hash(node);
     }
   }
@@ -81,7 +83,15 @@ export class ShardObserver<Node extends NodeView = NodeView> {
       ...this.#states.all,
       ...this.#keys.all,
       ...this.#memory.all,
+      ...this.#queries.all,
     ];
+  }
+
+  /** An index must never miss the documents of another shard. */
+  #checkIndexes({ id, member, ownership }: NodeView): void {
+    const { indexes, shard } = member!.deadlines as Engine;
+    if (indexes.all.length > 0 && (shard.isSharded || ownership!.split !== undefined))
+      this.#queries.add(`${id} has a search index during or after a split.`);
   }
 
   #hash({ id, member, ownership, running }: NodeView): void {

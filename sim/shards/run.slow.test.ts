@@ -21,6 +21,14 @@ test("a seed with shards always has the same trace", async () => {
   assert.notEqual(other.traceHash, one.traceHash);
 });
 
+test("a run checks queries, and then splits", async () => {
+  const options = { shards: 2, voters: 3, clients: 0, faults: [], isCalm: true };
+  const result = await pool.run(1, options);
+  assert.equal(result.violations.length, 0, describeFailure(result, options));
+  const counts = new Map(result.faults);
+  assert.ok(counts.has("query-repeated") && counts.has("split released"), result.faults.join("; "));
+});
+
 test("splits keep every guarantee with each kind of fault at each step", async () => {
   const fullRuns = testSize(2, 60);
   const totals = new Totals(aimedFaultNames);

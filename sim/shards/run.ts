@@ -9,6 +9,7 @@ import type { FeatureClient } from "../run/feature-client.ts";
 import type { RunOptions } from "../run/options.ts";
 import type { Progress } from "../run/progress.ts";
 import type { RunResult } from "../run/run.ts";
+import { SearchClient } from "../run/search/search-client.ts";
 import { FaultCounts } from "../world/fault-counts.ts";
 import { restingNode, startNewNode } from "./at-rest.ts";
 import { Auditor } from "./clients/auditor.ts";
@@ -49,7 +50,7 @@ export class ShardRun extends NodesRun {
   readonly #stallPhase: StallPhase | undefined;
   readonly #failoverPhase: FailoverPhase | undefined;
   readonly #commandPhase: CommandPhase | undefined;
-  readonly #expiryClients: readonly FeatureClient[];
+  readonly #featureClients: readonly FeatureClient[];
   /** The coverage points that the nodes have reached. */
   readonly #reached = new FaultCounts();
   #ofResources: readonly Violation[] = [];
@@ -86,7 +87,7 @@ export class ShardRun extends NodesRun {
         ? ["watch1", "watch2"].map((name) => new WatchClient(name, plan.flags.redirect === "forward", parts))
         : []),
     ];
-    this.#expiryClients = plan.checksFeatures ? this.#createExpiryClients(parts.workload) : [];
+    this.#featureClients = plan.checksFeatures ? this.#createFeatureClients(parts.workload, options) : [];
     if (plan.stalls > 0) this.#stallPhase = new StallPhase({ ...nodeParts, shards });
     if (plan.failovers > 0) this.#failoverPhase = new FailoverPhase({ ...nodeParts, shards });
     if (plan.commands > 0) this.#commandPhase = new CommandPhase({ ...nodeParts, shards }, plan.commands);
@@ -107,14 +108,14 @@ export class ShardRun extends NodesRun {
   protected findings(): Pick<RunResult, "violations" | "reached"> {
     const violations = [
       ...(this.#stallPhase?.checker.finish() ?? []),
-      ...this.#expiryClients.flatMap((client) => client.finish()),
+      ...this.#featureClients.flatMap((client) => client.finish()),
       ...this.#ofResources,
     ];
     return { violations, reached: this.#faults.aimed.all };
   }
 
-  /** Creates one client for a database that stays in shard 0, and one for a slot of database 0. */
-  #createExpiryClients(workload: Workload): ExpiryClient[] {
+  /** Creates an expiry client for a database that stays in shard 0, one for a slot of database 0, and a search client. */
+  #createFeatureClients(workload: Workload, { parameters }: RunOptions): FeatureClient[] {
     const { world, sockets, nodes } = this;
     const random = world.fork();
     const parts = {
@@ -122,7 +123,9 @@ export class ShardRun extends NodesRun {
       usesLeases: this.plan.flags["read-mode"] === "lease",
       pickAddress: () => random.pick(nodes.filter(({ isInCluster }) => isInCluster)).client,
     };
-    return [new ExpiryClient(parts), new ExpiryClient({ ...parts, tag: workload.pickTag(random) })];
+    const expiry = [new ExpiryClient(parts), new ExpiryClient({ ...parts, tag: workload.pickTag(random) })];
+    if (parameters?.features.includes("search") === false) return expiry;
+    return [...expiry, new SearchClient({ ...parts, roundsBeforeSplit: 2 + random.below(4) })];
   }
 
   /** Starts the first shard, and stores the permanent keys. */
@@ -141,7 +144,7 @@ export class ShardRun extends NodesRun {
   async #split(): Promise<void> {
     const { scheduler } = this.world;
     const endMs = scheduler.nowMs + this.plan.seconds * 1000;
-    for (const client of [...this.clients, ...this.#expiryClients]) client.begin();
+    for (const client of [...this.clients, ...this.#featureClients]) client.begin();
     this.#operator.begin();
     this.#faults.begin();
     const nodes = this.#shards.flat();
@@ -158,9 +161,9 @@ export class ShardRun extends NodesRun {
   async #settle(): Promise<void> {
     const operator = this.#operator;
     const haveSplit = await this.expect(() => (operator.isDone ? "" : "a split does not end"));
-    for (const client of [...this.clients, ...this.#expiryClients]) client.leave();
+    for (const client of [...this.clients, ...this.#featureClients]) client.leave();
     const haveLeft = (): boolean =>
-      this.clients.every(({ isDone }) => isDone) && this.#expiryClients.every(({ isAtRest }) => isAtRest);
+      this.clients.every(({ isDone }) => isDone) && this.#featureClients.every(({ isAtRest }) => isAtRest);
     await this.expect(() => (haveLeft() ? "" : "a client still waits"));
     if (!haveSplit || !(await this.expect(() => this.#unsettled))) return;
     this.observer.settled(operator.firstSlots, permanentKeys, [...workloadKeys, ...queueKeys]);

@@ -35,7 +35,7 @@ export function recountKeyspace(keyspace: Keyspace): KeyspaceRecount {
     return root;
   };
   // An index that has no memory has no entries either, and scanning all empty databases would be slow.
-  const indexBytes = sum(["#current", "#next"], (name) => tableBytes(privateField(store.index, name)));
+  const indexBytes = bytesOfIndex(store.index);
   if (indexBytes > 0)
     keyspace.walk(0, Number.POSITIVE_INFINITY, (handle) => {
       handles.push(handle);
@@ -95,13 +95,18 @@ function recountNodes(nodes: Nodes, roots: readonly Root[]): KeyspaceRecount {
   return { ...recountArena(arena, [...reached, ...retained]), loose };
 }
 
-function recountArena(arena: Arena, handles: readonly number[]): Recount {
+export function recountArena(arena: Arena, handles: readonly number[]): Recount {
   const pages = privateField<readonly { sizeClass: number; top: number }[]>(arena, "#pages");
   let resident = 0;
   for (const [number, { sizeClass, top }] of pages.entries())
     if (sizeClass >= 0) resident += arena.isLarge(number << 17) ? arena.bytes[number]!.length : top;
   const used = sum(handles, (handle) => arena.capacityOf(handle));
   return { resident, used, gaps: resident - used };
+}
+
+/** Returns the memory of an `Index`, which has two hash tables while it is resized. */
+export function bytesOfIndex(index: object): number {
+  return sum(["#current", "#next"], (name) => tableBytes(privateField(index, name)));
 }
 
 /** Returns the memory of a hash table, with its LRU or LFU statistics. */

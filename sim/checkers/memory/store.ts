@@ -8,6 +8,7 @@ import { type Page, pageBytes } from "../../../src/engine/storage/memory/pages.t
 import { Span } from "../../../src/engine/storage/trees/item.ts";
 import { privateField } from "../census.ts";
 import { bytesOfSegments, type Recount, recountKeyspace, recountSideTree, sum } from "./arenas.ts";
+import { recountIndexes } from "./indexes.ts";
 
 /** What the counters of a store must be, in bytes. */
 export interface StoreRecount {
@@ -36,7 +37,8 @@ export function recountStore(state: State): StoreRecount {
   const byDatabase = privateField<(DatabaseHistory | undefined)[]>(state.history, "#databases");
   const histories = state.keyspaces.map(({ db }) => recountHistory(byDatabase[db]));
   const system = recountSideTree(state.tables);
-  const parts = [...keyspaces, ...histories, system];
+  const indexes = recountIndexes(state.indexes);
+  const parts = [...keyspaces, ...histories, system, indexes];
   const sparePageBytes = sum(
     privateField<Page[]>(state.pages, "#spares"),
     ({ touchedBytes }) => touchedBytes,
@@ -78,7 +80,7 @@ export function recountStore(state: State): StoreRecount {
     recordBytes: sum(parts, ({ used }) => used) + sessionBytes + argumentBytes,
     gapBytes: gapsOf(parts),
     looseBytes:
-      gapsOf([...countedKeyspaces, ...countedHistories, system]) +
+      gapsOf([...countedKeyspaces, ...countedHistories, system, indexes]) +
       sum(countedKeyspaces, ({ loose }) => loose) +
       imageBytes,
     spareBytes,

@@ -272,6 +272,15 @@ export const raftGroup: Readonly<Record<string, RunOptions>> = {
     { seconds: 4, voters: 4, faults: ["transfer", "slow link"] },
     { knobs: lossyNetwork, raft: slowElections, workload: readers },
   ),
+  queries: scenario(
+    { seconds: 20, clients: 0 },
+    {
+      knobs: slowDisk,
+      raft: slowElections,
+      features: ["search"],
+      limits: { indexStepsPerSlice: 1, indexStepsPerTick: 1, indexBacklogStepsMax: 1 },
+    },
+  ),
   resources: scenario({ seconds: 3 }, { workload: { ...crowd, hangUpChance: 0.1 }, checksResources: true }),
   "resumed-watches": scenario(
     { seconds: 8, voters: 1, clients: 1, programs: 5, faults: ["crash"] },

@@ -36,7 +36,7 @@ export class Connection implements ConnectHandler {
   }
 
   /** Sends several commands in one write. */
-  pipeline(commands: readonly (readonly string[])[]): Promise<(Reply | undefined)[]> {
+  pipeline(commands: readonly (readonly (string | Buffer)[])[]): Promise<(Reply | undefined)[]> {
     if (!this.isOpen) return Promise.resolve(commands.map(() => undefined));
     this.stream.writeAll(commands.map((words) => encodeRequest(words)));
     return Promise.all(

@@ -1,0 +1,45 @@
+import type { Mutant } from "./mutant.ts";
+
+const rule =
+  "A query equals the plain evaluation of the documents at its read point (sim/checkers/queries.ts).";
+
+/** Indexes that differ from their documents. The content of an index is in no state hash, so only queries show these bugs. */
+export const search: readonly Mutant[] = [
+  {
+    name: "removed-key-not-marked",
+    bug: "A key that is deleted, renamed, evicted or removed after its TTL stays in the index.",
+    rule,
+    foundBy: ["simulator"],
+    file: "engine/state/key-notifier.js",
+    right: "this.#markForIndexes(handle);\n        this.#detachFromLease(handle);",
+    wrong: "this.#detachFromLease(handle);",
+  },
+  {
+    name: "query-ignores-due-field",
+    bug: "A query counts a hash by a field whose TTL has passed, until a log entry has that time.",
+    rule,
+    foundBy: ["simulator"],
+    file: "engine/indexes/search-index.js",
+    right: "checkOverdueFields(keyspace, handle);",
+    wrong: "",
+  },
+  {
+    name: "query-answered-during-build",
+    bug: "A query returns the documents that the build of its index has reached so far.",
+    rule,
+    foundBy: ["simulator"],
+    file: "engine/state/indexes/indexes.js",
+    right: "if (index.marks.count > 0 || !index.isBuilt)",
+    wrong: "if (index.marks.count > 0)",
+    also: { right: "index.marks.count === 0 && index.isBuilt", wrong: "index.marks.count === 0" },
+  },
+  {
+    name: "ties-in-local-order",
+    bug: "Ties are ordered by local document IDs, so pages from different members can overlap.",
+    rule,
+    foundBy: ["simulator"],
+    file: "search/evaluation/ranking.js",
+    right: "age || index.compareKeys(a.id, b.id)",
+    wrong: "a.id - b.id",
+  },
+];
