@@ -95,15 +95,17 @@ const history: Case = {
     const client = await clients.redis();
     const since = await client.call("SET", `first:${clients.id}`, value, "IFREV", 0);
     let written = 0;
-    await until(async () => {
+    let discarded: RegExpExecArray | null = null;
+    while (discarded === null) {
       await succeed(
         client,
-        times(500, () => ["SET", `all:${written++ % 100}`, value]),
+        times(100, () => ["SET", `all:${written++ % 100}`, value]),
       );
       const changes = await client.call("CHANGES", "PREFIX", "none", "SINCE", String(since), "TIMEOUT", 1);
-      return String(changes).startsWith("-COMPACTED");
-    }, 0);
-    return { amount: written };
+      discarded = /^-COMPACTED .* up to (\d+)/.exec(String(changes));
+    }
+    // A timer trims the history, so the number of writes until then varies. What it keeps does not.
+    return { amount: written - (Number(discarded[1]) - Number(since)) };
   },
   async visit(clients) {
     const key = `key:${clients.id}`;
