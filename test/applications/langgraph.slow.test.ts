@@ -25,7 +25,11 @@ test("RedisSaver passes LangGraph's validation suite", async () => {
   const vitest = join(import.meta.dirname, "../../../node_modules/vitest/vitest.mjs");
   const args = [vitest, "run", "--no-cache", "--globals", "--testTimeout=60000", "langgraph.spec.js"];
   const environment = { KVORUM_CONNECT: `127.0.0.1:${node.port}` };
-  const running = new Running(process.execPath, args, { directory: import.meta.dirname, environment });
+  const running = new Running(process.execPath, args, {
+    directory: import.meta.dirname,
+    environment,
+    runMsMax: 0,
+  });
   const { code, stdout, stderr } = await running.ended;
   assert.deepEqual([code, stderr], [0, ""], stdout);
   assert.match(stdout, /Tests +(\d{3,}) passed \(\1\)/);
