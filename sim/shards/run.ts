@@ -143,8 +143,10 @@ export class ShardRun extends NodesRun {
 
   async #split(): Promise<void> {
     const { scheduler } = this.world;
-    const endMs = scheduler.nowMs + this.plan.seconds * 1000;
+    const search = this.#featureClients.find((client) => client instanceof SearchClient);
     for (const client of [...this.clients, ...this.#featureClients]) client.begin();
+    if (search !== undefined) await this.expect(() => (search.allowsSplit ? "" : "the queries do not end"));
+    const endMs = scheduler.nowMs + this.plan.seconds * 1000;
     this.#operator.begin();
     this.#faults.begin();
     const nodes = this.#shards.flat();

@@ -56,6 +56,8 @@ const queriesPerRound = 3;
  * flushes, evictions and faults come from the rest of the run.
  */
 export class SearchClient extends ClientProcess<SearchClientParts> {
+  /** Whether the client has finished its rounds before a split. It may still have indexes. */
+  allowsSplit = false;
   readonly #indexes: readonly Index[];
   readonly #writes: WriteSource;
   #writer: Connection | undefined;
@@ -77,11 +79,11 @@ export class SearchClient extends ClientProcess<SearchClientParts> {
   protected async run(): Promise<void> {
     const { roundsBeforeSplit } = this.parts;
     for (let round = 0; !this.isLeaving; round++) {
-      const isSplitting = roundsBeforeSplit !== undefined && round >= roundsBeforeSplit;
+      this.allowsSplit = roundsBeforeSplit !== undefined && round >= roundsBeforeSplit;
       await this.pause(
-        this.random.below(roundsBeforeSplit === undefined || isSplitting ? pauseMsMax : ttlMsMax),
+        this.random.below(roundsBeforeSplit === undefined || this.allowsSplit ? pauseMsMax : ttlMsMax),
       );
-      await (isSplitting ? this.#raceSplit() : this.#round());
+      await (this.allowsSplit ? this.#raceSplit() : this.#round());
     }
     this.#writer?.close();
     for (const { connection } of this.#readers) connection.close();
