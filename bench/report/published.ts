@@ -161,6 +161,16 @@ export const selections: Readonly<Record<string, readonly Selection[]>> = {
     ],
   ],
   "Everyday commands": [["commands", meanName, "Geometric mean of all operations", "Redis"]],
+  Search: [
+    ["search", "nearest CPU", "Nearest 10 of 20,000 vectors of 768", "Redis' exact VSIM"],
+    ["search", "selective query CPU", "Selective query, 1 million documents", "10,000"],
+    ["search", "HSET indexed CPU", "HSET of a document", "no index"],
+    ["search", "HSET outside CPU", "HSET outside the prefix", "no index"],
+    ["search", "build for a waiting query", "Build of 1 million documents for a waiting query", ""],
+    ["search", "build in the background", "The same in the background", ""],
+    ["search", "build longest wait", "Longest reply time during a build", ""],
+    ["search", "build memory", "Memory of that index", "its hashes"],
+  ],
   "CPU for a cache": cacheLines,
   Resources: [
     ["memory-per-key", "10 M keys", "Memory, 10 million keys", "Redis"],

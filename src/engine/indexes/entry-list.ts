@@ -60,6 +60,6 @@ function sort(numbers: Float64Array, count: number): void {
 }
 
 /** The number of field IDs that fit beside the number of occurrences. */
-export const fieldIds: number = 2 ** (32 - countBits);
+const fieldIds = 2 ** (32 - countBits);
 const retained = 1_024;
 const insertionSortMax = 48;

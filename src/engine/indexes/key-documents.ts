@@ -17,17 +17,14 @@ export function hasKeyType({ arena }: Keyspace, handle: number, { keyType }: Sch
 /** Whether a record has the type and one of the prefixes of an index. It may have expired. */
 export function isCovered(keyspace: Keyspace, handle: number, schema: Schema): boolean {
   if (!hasKeyType(keyspace, handle, schema)) return false;
-  const { bytes, from, to } = readKeyOf(keyspace.arena, handle, key);
-  return schema.prefixes.some((prefix) => compareToPrefix(bytes, from, to, prefix) === 0);
+  readKeyOf(keyspace.arena, handle, key);
+  return schema.prefixes.some(isPrefixOfKey);
 }
 
-/** Returns 0 if the key in bytes [from, to) begins with a prefix. Otherwise the result is negative if the key sorts first. */
-export function compareToPrefix(bytes: Buffer, from: number, to: number, prefix: string): number {
-  for (let i = 0; i < prefix.length; i++) {
-    const difference = from + i === to ? -1 : bytes[from + i]! - prefix.charCodeAt(i);
-    if (difference !== 0) return difference;
-  }
-  return 0;
+function isPrefixOfKey(prefix: string): boolean {
+  if (prefix.length > key.length) return false;
+  for (let i = 0; i < prefix.length; i++) if (key.bytes[key.from + i] !== prefix.charCodeAt(i)) return false;
+  return true;
 }
 
 /** Opens the record of a hash or a JSON document. That does not count as an access. */

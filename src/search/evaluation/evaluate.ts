@@ -66,7 +66,8 @@ function forEachMatch(
   const bits = new Int32Array((index.idLimit >>> 5) + 1);
   condition.forEachCandidate((id) => (bits[id >>> 5]! |= 1 << id));
   for (let word = 0; word < bits.length; word++)
-    for (let rest = bits[word]!; rest !== 0; rest &= rest - 1) test(32 * word + 31 - Math.clz32(rest & -rest));
+    for (let rest = bits[word]!; rest !== 0; rest &= rest - 1)
+      test(32 * word + 31 - Math.clz32(rest & -rest));
 }
 
 function sortValues(context: Context, { by }: Sort): (id: number) => RankValue {
