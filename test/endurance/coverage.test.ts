@@ -18,7 +18,7 @@ const unfillable: Readonly<Record<string, string>> = {
     backupReadBytesMax watchAheadRevisionsMax turnBytesMax countedChannelBytesMax orderedTransactionBytesMax
     restBodyBytesMax restCommandsMax commandNamesMax clientNameBytesMax clientIdsMax userBytesMax passwordBytesMax
     configPatternsMax configPatternBytesMax quickArgumentsMax quickBytesMax errorCodeBytesMax lockNameBytesMax
-    listedLeasesMax listedLeaseKeysMax listedLockKeysMax httpBodyBytesMax httpCommandsMax httpReplyBytesMax
+    overviewIndexesMax listedLeasesMax listedLeaseKeysMax listedLockKeysMax httpBodyBytesMax httpCommandsMax httpReplyBytesMax
     extendedLeasesMax regexBytesMax regexStatesMax scriptMemoryBytesMax scriptStringLengthMax scriptFrameWordsMax
     scriptStackWordsMax functionMetadataBytesMax http2HeaderBytesMax etcdRequestBytesMax etcdOperationsMax
     etcdTotalOperationsMax etcdJsonTokensMax unauthenticatedRequestBytesMax watchRevisionBytesMax`,

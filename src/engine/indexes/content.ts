@@ -1,4 +1,5 @@
 import { type Analysis, sortTextOf } from "../../search/analysis.ts";
+import type { Values } from "../../search/document.ts";
 import { cellOf } from "../../search/evaluation/locations.ts";
 import { spaceOf, spaces } from "../../search/evaluation/reader.ts";
 import type { Field, Schema } from "../../search/schema.ts";
@@ -6,6 +7,7 @@ import { storedVectors } from "../../search/vectors/distance.ts";
 import { Span } from "../storage/trees/item.ts";
 import {
   Documents,
+  deadlinesField,
   entryWords,
   failed,
   payloadWords,
@@ -57,10 +59,12 @@ export class Content {
     if (analysis !== undefined) this.#collectTerms(analysis);
     const entryCount = list.finish();
     const sections = analysis === undefined ? [] : this.#sectionsOf(analysis);
+    if (version.deadlines.length > 0) sections.push({ field: deadlinesField, value: version.deadlines });
     const id = known || documents.add(key, hash, payloadWords(entryCount, sections));
     if (known !== 0) this.#count(id, -1);
     this.#replaceTerms(id, entryCount);
     this.#replaceValues(id, analysis);
+    this.#replaceDeadlines(id, version.deadlines);
     documents.write(id, version, analysis?.length ?? failed, list.entries, entryCount, sections);
     this.#count(id, 1);
     list.clear();
@@ -70,6 +74,7 @@ export class Content {
     this.#count(id, -1);
     this.#replaceTerms(id, 0);
     this.#replaceValues(id, undefined);
+    this.#replaceDeadlines(id, noNumbers);
     this.documents.records.remove(id);
   }
 
@@ -153,24 +158,36 @@ export class Content {
       const stored = this.documents.readSection(id, field.id, section);
       const numbers = analysis?.values[field.id]?.numbers ?? noNumbers;
       if (field.type === "VECTOR") this.vectorBytes += 4 * numbers.length - (stored?.length ?? 0);
-      else if (field.isIndexed) this.#replaceNumbers(id, field, numbersIn(stored), numbers);
+      else if (field.isIndexed)
+        this.#replaceOrdered(
+          id,
+          spaceOf(field),
+          orderedOf(field, numbersIn(stored)),
+          orderedOf(field, numbers),
+        );
     }
   }
 
-  #replaceNumbers(id: number, field: Field, before: ArrayLike<number>, after: ArrayLike<number>): void {
-    let equal = 0;
-    while (equal < before.length && before[equal] === after[equal]) equal++;
-    if (equal === before.length && equal === after.length) return;
-    const step = field.type === "GEO" ? 2 : 1;
-    for (let i = 0; i < before.length; i += step)
-      this.ordered.remove(spaceOf(field), valueAt(field, before, i), id);
-    for (let i = 0; i < after.length; i += step)
-      this.ordered.add(spaceOf(field), valueAt(field, after, i), id);
+  #replaceDeadlines(id: number, deadlines: readonly number[]): void {
+    const stored = this.documents.readSection(id, deadlinesField, section);
+    this.#replaceOrdered(id, spaces.deadlines, numbersIn(stored), deadlines);
+  }
+
+  #replaceOrdered(id: number, space: number, before: Numbers, after: Numbers): void {
+    if (before.length === after.length && before.every((number, i) => number === after[i])) return;
+    for (const number of before) this.ordered.remove(space, number, id);
+    for (const number of after) this.ordered.add(space, number, id);
   }
 }
 
-function valueAt({ type }: Field, numbers: ArrayLike<number>, at: number): number {
-  return type === "GEO" ? cellOf(numbers[at]!, numbers[at + 1]!) : numbers[at]!;
+type Numbers = Values["numbers"];
+
+/** Returns the numbers by which the values of a NUMERIC or GEO field are ordered. */
+function orderedOf({ type }: Field, numbers: Numbers): Numbers {
+  if (type !== "GEO") return numbers;
+  const cells: number[] = [];
+  for (let at = 0; at < numbers.length; at += 2) cells.push(cellOf(numbers[at]!, numbers[at + 1]!));
+  return cells;
 }
 
 function numbersIn(stored: Span | undefined): readonly number[] {

@@ -8,6 +8,8 @@ export interface Version {
   readonly revision: number;
   /** The number of hash fields that had expired, but were not removed yet. */
   readonly expiredFields: number;
+  /** The deadline of the key, and the earliest of each kind among its fields, as far as they exist. */
+  readonly deadlines: readonly number[];
 }
 
 /** What the index stores of one field. See `IndexReader.storedOf`. */
@@ -16,6 +18,8 @@ export interface Section {
   readonly value: string | readonly number[] | Float32Array;
 }
 
+/** The `field` of the section that has `Version.deadlines`. */
+export const deadlinesField = -1;
 /** The `length` of a document that could not be indexed. */
 export const failed = -1;
 /** An entry is a term, the document's position among those of the term, and a field ID with the number of occurrences there. */

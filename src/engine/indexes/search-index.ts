@@ -2,13 +2,13 @@ import { limits } from "../../base/limits.ts";
 import { Meter } from "../../json/meter.ts";
 import { type Analysis, analyze } from "../../search/analysis.ts";
 import { SearchError } from "../../search/errors.ts";
-import type { IndexReader } from "../../search/evaluation/reader.ts";
+import { type IndexReader, spaces } from "../../search/evaluation/reader.ts";
 import type { IndexStatistics } from "../../search/replies/info.ts";
 import type { Schema } from "../../search/schema.ts";
-import { checkOverdueFields, forEachDueIndirectly } from "../storage/keys/expired-keys.ts";
-import { countDueFields } from "../storage/keys/expiring-hashes.ts";
+import { checkOverdueFields } from "../storage/keys/expired-keys.ts";
+import { countDueFields, earliestOf } from "../storage/keys/expiring-hashes.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
-import { modifiedOf } from "../storage/memory/record.ts";
+import { deadlineOf, modifiedOf } from "../storage/memory/record.ts";
 import { readKeyOf } from "../storage/memory/record-key.ts";
 import { classes } from "../storage/memory/size-classes.ts";
 import { mayHaveFieldTtls } from "../storage/trees/head.ts";
@@ -136,20 +136,21 @@ export class SearchIndex {
   /**
    * Marks the documents that have expired or lost fields, although no log entry has removed those yet. Sets `metOverdue`
    * for one that only a read's estimate of the time has expired. Returns false if there are too many for one call.
+   * The index must have no marks. Only strings have leases, so no document expires with one.
    */
   markExpired(): boolean {
     const keyspace = this.#keyspace;
-    const { documents } = this.#content;
-    const visit = (handle: number): void => {
-      if (this.marks.usedBytes >= limits.indexMarkBytesMax || !isCovered(keyspace, handle, this.schema))
-        return;
-      checkOverdueFields(keyspace, handle);
-      const isLive = keyspace.isLive(handle);
-      const id = documents.records.find(readKeyOf(keyspace.arena, handle, key));
-      if (id !== 0 && !(isLive && documents.hasVersion(id, this.#versionOf(handle)))) this.marks.push(key);
-    };
-    keyspace.deadlines.countUpTo(keyspace.context.estimate, Number.POSITIVE_INFINITY, visit);
-    forEachDueIndirectly(keyspace, Number.POSITIVE_INFINITY, visit);
+    const { estimate, wallAheadMs } = keyspace.context;
+    if (keyspace.earliestDeadline > estimate) return true;
+    const { documents, ordered } = this.#content;
+    // An absolute deadline is a negated wall time, so the deadlines that have passed form one range.
+    ordered.forEach(spaces.deadlines, -(estimate + wallAheadMs), estimate, (id) => {
+      if (this.marks.usedBytes >= limits.indexMarkBytesMax) return;
+      const { bytes, from, to } = documents.records.readName(id, key);
+      const handle = keyspace.peek(bytes, from, to);
+      if (handle !== 0) checkOverdueFields(keyspace, handle);
+      if (handle === 0 || !documents.hasVersion(id, this.#versionOf(handle))) this.marks.push(key);
+    });
     return this.marks.usedBytes < limits.indexMarkBytesMax;
   }
 
@@ -201,10 +202,14 @@ export class SearchIndex {
   #versionOf(handle: number): Version {
     const keyspace = this.#keyspace;
     const { arena, context, expiring } = keyspace;
-    const hasDueFields = expiring.earliest <= context.now && mayHaveFieldTtls(arena, handle);
+    const hasFieldTtls = mayHaveFieldTtls(arena, handle);
+    const hasDueFields = hasFieldTtls && expiring.earliest <= context.now;
+    const deadlines = hasFieldTtls ? earliestOf(keyspace, handle).filter(Boolean) : [];
+    if (deadlineOf(arena, handle) !== 0) deadlines.push(deadlineOf(arena, handle));
     return {
       revision: modifiedOf(arena, handle),
       expiredFields: hasDueFields ? countDueFields(keyspace, handle, context.now) : 0,
+      deadlines,
     };
   }
 }

@@ -1,7 +1,14 @@
 import { hasExpired } from "../storage/keys/apply-context.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
 import type { KeyObserver } from "../storage/keys/shared.ts";
-import { bytesOf, deadlineOf, isCollection, keyLength, keyStart } from "../storage/memory/record.ts";
+import {
+  bytesOf,
+  deadlineOf,
+  isCollection,
+  keyLength,
+  keyStart,
+  modifiedOf,
+} from "../storage/memory/record.ts";
 import { readKeyOf } from "../storage/memory/record-key.ts";
 import { kindOf, kinds, typeOf } from "../storage/trees/head.ts";
 import { Span } from "../storage/trees/item.ts";
@@ -72,7 +79,9 @@ export class KeyNotifier implements KeyObserver {
       this.ready(handle);
     if (this.#isReported(handle)) this.#changes.set(this.#keyspace, handle, false);
     this.#keyspace.candidates?.add(this.#keyspace.hashOf(handle));
-    this.#markForIndexes(handle);
+    // A key that this revision has already written is marked.
+    if (this.#isIndexed() && modifiedOf(this.#keyspace.arena, handle) !== this.#keyspace.context.revision)
+      this.#markForIndexes(handle);
     if (!this.#hasHistory()) return;
     if (delta === undefined) this.#history.replaces(this.#keyspace, handle, this.#mayHaveLease(handle));
     else this.#history.edits(this.#keyspace, handle, delta);

@@ -55,10 +55,10 @@ export interface Stored extends Bytes {
   readonly view: DataView;
 }
 
-/** The namespaces of terms. A term in `missing` is the ID of a field that has no value. */
-export const spaces = { words: 0, stems: 1, missing: 2 } as const;
+/** The namespaces of terms. A term in `missing` is the ID of a field that has no value. `deadlines` has only numbers. */
+export const spaces = { words: 0, stems: 1, missing: 2, deadlines: 3 } as const;
 
 /** The namespace of a field's tags or numbers. */
 export function spaceOf({ id }: Field): number {
-  return id + 3;
+  return id + 4;
 }

@@ -64,6 +64,11 @@ export class QueryContext {
     return field?.isIndexed ? field : undefined;
   }
 
+  /** Rejects the name of an unknown field, except in dialect 1. */
+  checkField(name: string, offset: number): void {
+    if (this.options.dialect === 2 && !this.#fields.has(name)) this.lexer.fail(offset, name, "Unknown field");
+  }
+
   /** Looks up a name in SORTBY or RETURN. */
   property(name: string): Field | Distance | undefined {
     return this.distances.get(name) ?? this.#fields.get(name);

@@ -105,8 +105,13 @@ export class QueryLexer {
     this.next();
   }
 
-  fail(offset: number = this.#start, near: string = this.text): never {
-    throw new SearchError(`Syntax error at offset ${offset} near ${shown(near)}`);
+  /** The offset of the current token. */
+  get start(): number {
+    return this.#start;
+  }
+
+  fail(offset: number = this.#start, near: string = this.text, problem: string = "Syntax error"): never {
+    throw new SearchError(`${problem} at offset ${offset} near ${shown(near)}`);
   }
 
   /** Reads a token of text. Punctuation that is not an operator only separates words. */

@@ -23,6 +23,8 @@ const parameters = Object.entries({
   b: blob,
 }).flat();
 
+const unknownField = /^Unknown field at offset 0 near /;
+
 type Expected = string | RegExp;
 
 /** Each row has a query, its meaning in dialect 2, and that in dialect 1 if it differs. `t|u:` is left out. */
@@ -89,7 +91,7 @@ test("a field applies to one operand in dialect 2, and to a union in dialect 1",
     ["@t:x @u:y", "and(t:x, u:y)"],
     ["@t:x | @u:y", "or(t:x, u:y)"],
     ["@t:-x", "not(t:x)"],
-    ["@u|t|u|nope|g:x", "u|t:x"],
+    ["@u|t|u|nope|g:x", "Unknown field at offset 7 near nope", "u|t:x"],
     ["@a\\.b:{x}", "a.b{x}"],
     ["@a.b:{x}", errorAt(3, "b")],
     ["@t|u:{x}", errorAt(5, "u")],
@@ -97,15 +99,13 @@ test("a field applies to one operand in dialect 2, and to a union in dialect 1",
   ]);
 });
 
-test("a condition on an unknown or unsuitable field matches nothing", () => {
-  const queries = '@nope:x @T:x @g:x @hidden:x @hidden:%x% @nope:"" @n:{x} @nope:{x|y} @g:[1] @nope>1'.split(
-    " ",
-  );
-  check(queries.map((query) => [query, "none"]));
+test("a condition on an unsuitable field matches nothing, and dialect 2 rejects an unknown one", () => {
+  check("@g:x @hidden:x @hidden:%x% @n:{x} @g:[1]".split(" ").map((query) => [query, "none"]));
+  check('@nope:x @T:x @nope:"" @nope:{x|y} @nope>1'.split(" ").map((query) => [query, unknownField, "none"]));
   check([
     ["@n:[1 2 3 m]", "none"],
-    ["-@nope:{x}", "not(none)"],
-    ["@nope:{x", syntaxError],
+    ["-@nope:{x}", "Unknown field at offset 1 near nope", "not(none)"],
+    ["@nope:{x", unknownField, syntaxError],
   ]);
 });
 
@@ -116,7 +116,7 @@ test("stop words vanish with their operators", () => {
     ["x AND @g:{y}", "and(x, g{y})"],
     ["(the | a) x (-of) (~it)", "x"],
     ["the | x", "x"],
-    ["(@nope:the)=>{$weight: 2} x", "x"],
+    ["(@hidden:the)=>{$weight: 2} x", "x"],
     ["the* %the%", "and(t|u=prefix<the>, t|u=fuzzy1<the>)"],
     ["@g:{the}", "g{the}"],
   ]);
@@ -126,8 +126,8 @@ test("quotes make a phrase or an exact word", () => {
   check([
     ['@t:"Cats"', "t=cats"],
     ['@t:("Big, red-cat\\"s")', 't="big+red+cat"s"'],
-    ['@t:"cat in hat"', "none", errorAt(8, "in")],
-    ['@t:"big cat in hat"', "none", 't="big+cat+hat"'],
+    ['@t:"cat in hat"', 't="cat+hat"', errorAt(8, "in")],
+    ['@t:"big cat in hat"', 't="big+cat+hat"'],
     ['@t:"?"', "none"],
     ['@t:""', "t="],
     ['@u:""', /INDEXEMPTY$/],
@@ -236,14 +236,14 @@ test("a parameter is one value, and never syntax", () => {
     ["@n>=$five", "n[5 Infinity]"],
     ["@p:[$minus $five $five $unit]", "p[-3 5 5000]"],
     ["@n:[$word 1]", "Invalid numeric value (Cats) for parameter `word`"],
-    ["@nope:{$Word}", "No such parameter `Word`"],
+    ["@hidden:{$Word}", "No such parameter `Word`"],
   ]);
 });
 
 test("ismissing needs dialect 2 and INDEXMISSING", () => {
   check([
     ["-IsMissing (@c) x", "and(not(missing(c)), x)", syntaxError],
-    ["ismissing(@nope)", "none", errorAt(15, "nope")],
+    ["ismissing(@nope)", "Unknown field at offset 10 near nope", errorAt(15, "nope")],
     ["ismissing(@g)", /`g` is defined with INDEXMISSING$/, syntaxError],
     ["ismissing x", "and(ismissing, x)"],
   ]);
@@ -284,7 +284,7 @@ test("* is a whole query, and the filter of KNN is one operand", () => {
     ["@t:(x|y)=>[KNN 1 @v $b]", "or(t:x, t:y)", syntaxError],
     ["(x @n>1)=>[KNN 1 @v $b]", "and(x, n[1.0000000000000002 Infinity])", syntaxError],
     ["(the)=>[KNN 1 @v $b]", "all", syntaxError],
-    ["@nope:{x}=>[KNN 1 @v $b]", "none", syntaxError],
+    ["@hidden:{x}=>[KNN 1 @v $b]", "none", syntaxError],
     ["x y => [KNN 1 @v $b]", errorAt(7, "> ")],
     ["(*=>[KNN 1 @v $b])", syntaxError],
     ["*=>[KNN 1 @v $b] x", syntaxError],

@@ -131,15 +131,17 @@ export class QueryParser {
     return query!;
   }
 
-  /** A condition matches nothing if its field is unknown, is not indexed, or has another type. */
+  /** A condition matches nothing if its field is not indexed, or has another type. */
   #fieldCondition(): Query {
     const context = this.#context;
     const lexer = this.#lexer;
     const name = unescaped(lexer.text);
+    const { start } = lexer;
     const field = context.indexedField(name);
     const comparison = lexer.readComparison();
+    if (comparison === undefined) lexer.next();
+    if (comparison !== undefined || lexer.is("|") || lexer.is(":")) context.checkField(name, start);
     if (comparison !== undefined) return parseComparison(context, field, comparison);
-    lexer.next();
     if (lexer.is("|")) return this.#textCondition(this.#fieldList(name));
     lexer.expect(":");
     if (lexer.is("[")) return parseRange(context, name);
@@ -156,6 +158,7 @@ export class QueryParser {
     while (lexer.accept("|")) {
       if (!lexer.isPlainTerm && !lexer.is("field")) lexer.fail();
       this.#context.countCondition();
+      this.#context.checkField(unescaped(lexer.text), lexer.start);
       names.add(unescaped(lexer.text));
       lexer.next();
     }
@@ -173,6 +176,7 @@ export class QueryParser {
     lexer.next();
     lexer.expect("(");
     const name = unescaped(lexer.text);
+    if (lexer.is("field")) this.#context.checkField(name, lexer.start);
     lexer.expect("field");
     lexer.expect(")");
     const field = this.#context.indexedField(name);

@@ -47,20 +47,19 @@ function phraseOf(context: QueryContext, fields: readonly TextField[]): Query {
     return emptyText(fields);
   }
   const words: string[] = [];
-  let hasStopWord = false;
   for (let from = 0, to = 0; from < text.length; from = to + 1) {
     to = wordEnd(text, from);
     const word = asWord(text.slice(from, to));
     if (word === "") continue;
     context.countCondition();
     if (!stopWords.has(word)) words.push(word);
-    // A stop word matches nothing in dialect 2. Dialect 1 rejects it as one of the first two words, and skips it later.
-    else if (context.options.dialect === 2) hasStopWord = true;
-    else if (words.length < 2) lexer.fail(lexer.textAt + from, text.slice(from, to));
+    // Dialect 1 rejects a stop word as one of the first two words, and redis-om explains that error.
+    else if (context.options.dialect === 1 && words.length < 2)
+      lexer.fail(lexer.textAt + from, text.slice(from, to));
   }
   // Single quotes around several words mean an intersection in dialect 1, so their meaning would be unclear.
   if (lexer.quote === "'" && words.length > 1) lexer.fail();
-  if (hasStopWord || words.length === 0) return none;
+  if (words.length === 0) return none;
   return words.length === 1 ? exactWord(fields, words[0]!) : { kind: "phrase", fields, words };
 }
 

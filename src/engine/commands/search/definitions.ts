@@ -77,9 +77,11 @@ function list({ state, db, out }: Execution): void {
 function drop(x: Execution): void {
   const { args, keyspace, out } = x;
   const definition = findIndex(x);
-  if (args.count > 3 || (args.count === 3 && !args.is(2, "dd"))) out.error(syntaxError);
+  // Older releases of redis-py send an empty argument in the place of DD.
+  const hasOption = args.count > 2 && args.lengthOf(2) > 0;
+  if (args.count > 3 || (hasOption && !args.is(2, "dd"))) out.error(syntaxError);
   else if (definition === undefined) out.error("Unknown Index name");
-  else if (args.count === 2) finishDrop(x, definition);
+  else if (!hasOption) finishDrop(x, definition);
   else
     runJob(x, {
       isolation: "write",

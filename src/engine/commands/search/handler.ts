@@ -1,4 +1,5 @@
 import { KvorumError } from "../../../base/errors.ts";
+import { limits } from "../../../base/limits.ts";
 import { SearchError } from "../../../search/errors.ts";
 import { stepsPerThrow } from "../../costs.ts";
 import { refusesWork } from "../../executor/command-work.ts";
@@ -30,10 +31,14 @@ export function requireIndex(x: Execution): IndexDefinition | undefined {
   const { command, args, out } = x;
   const definition = findIndex(x);
   const error =
-    definition === undefined ? `${args.text(1)}: no such index` : out.observer?.refusalOfRead(command, args);
+    definition === undefined ? noSuchIndex(args.text(1)) : out.observer?.refusalOfRead(command, args);
   if (!error) return definition;
   out.error(error);
   return undefined;
+}
+
+export function noSuchIndex(name: string): string {
+  return `${name.slice(0, limits.searchNameBytesMax)}: no such index`;
 }
 
 /** Returns the arguments after the name of the index. */

@@ -235,3 +235,47 @@ test("only database 0 has indexes, and flushing it drops them even if it is empt
   assert.equal(c.changes("FLUSHDB"), true);
   assert.equal(c.run("FT._LIST"), "[]");
 });
+
+test("FT.DROPINDEX accepts an empty option, and an error cuts a name that no index can have", () => {
+  create("SCHEMA n NUMERIC");
+  c.run("HSET", "a", "n", 1);
+  assert.equal(c.run("FT.DROPINDEX", "i", "KEEP"), "-ERR syntax error");
+  assert.equal(c.run("FT.DROPINDEX", "i", ""), "OK");
+  assert.equal(c.run("DBSIZE"), "1");
+  assert.equal(c.run("FT.INFO", "n".repeat(2_000)), `-${"n".repeat(1_024)}: no such index`);
+});
+
+test("a query looks at no expired key outside its index, and excludes keys with an absolute deadline", (t) => {
+  create("PREFIX 1 a SCHEMA n NUMERIC");
+  for (const key of ["a1", "a2", "b"]) c.run("HSET", key, "n", 1);
+  c.run("PEXPIREAT", "a1", c.now + 10);
+  c.run("PEXPIRE", "b", 5);
+  c.now += 9;
+  assert.equal(found("*", "LIMIT", 0, 0), "2");
+  const lookups = t.mock.method(c.engine.keyspaces[0]!, "isLive");
+  const walks = t.mock.method(c.engine.keyspaces[0]!.deadlines, "countUpTo");
+  assert.equal(found("*", "LIMIT", 0, 0), "2");
+  assert.equal(lookups.mock.callCount() + walks.mock.callCount(), 0);
+  c.now++;
+  assert.equal(found("*"), "1 a2");
+});
+
+test("too many marks discard only their own index, and repeated writes to a key are one mark", () => {
+  using _ = lowerLimits({ indexMarkBytesMax: 100 });
+  create("PREFIX 1 a SCHEMA n NUMERIC");
+  c.run("FT.CREATE", "j", "PREFIX", 1, "b", "SCHEMA", "n", "NUMERIC");
+  const { indexes } = c.engine;
+  const progressAfter = (keyOf: (i: number) => string): number[] => {
+    c.transaction(...Array.from({ length: 100 }, (_, i) => ["HINCRBY", keyOf(i).padEnd(200), "n", 1]));
+    return indexes.all.map((definition) => indexes.statisticsOf(definition).progress);
+  };
+  assert.deepEqual(
+    progressAfter(() => "a"),
+    [1, 1],
+  );
+  assert.deepEqual(
+    progressAfter((i) => `a${i}`),
+    [0, 1],
+  );
+  assert.equal(found("*", "LIMIT", 0, 0), "101");
+});

@@ -15,7 +15,7 @@ import type { IndexDefinition } from "../../state/indexes/definitions.ts";
 import type { State } from "../../state/state.ts";
 import { introducedIn } from "../../version.ts";
 import { meterOf } from "../json/execute.ts";
-import { orReject, requireIndex, wordsAfterName } from "./handler.ts";
+import { noSuchIndex, orReject, requireIndex, wordsAfterName } from "./handler.ts";
 
 const read = { since: introducedIn.searchIndexes, allocates: "none", event: "none", isLongRequest } as const;
 
@@ -116,7 +116,7 @@ function inSlices(
     *steps(own) {
       for (; indexes.find(name)?.revision === revision; yield)
         if (slice(own, indexes.open(definition))) return;
-      own.out.error(`${name}: no such index`);
+      own.out.error(noSuchIndex(name));
     },
   });
 }

@@ -121,7 +121,7 @@ test("each write is indexed before the next, but small writes to a large documen
   assert.ok(analyses > 1 && analyses < 15, `${analyses} analyses`);
 });
 
-test("a transaction with too many marks makes the indexes start again", () => {
+test("a transaction with too many marks makes the build start again", () => {
   using _ = lowerLimits({ indexMarkBytesMax: 1_000 });
   create("i");
   for (const [writes, isKept] of [
@@ -130,7 +130,7 @@ test("a transaction with too many marks makes the indexes start again", () => {
   ] as const) {
     count();
     c.transaction(...Array.from({ length: writes }, (_, i) => ["HSET", `${"k".repeat(100)}${i}`, "t", "x"]));
-    assert.equal(c.engine.indexes.keyspace !== undefined, isKept);
+    assert.equal(c.engine.indexes.statisticsOf(c.engine.indexes.all[0]!).progress === 1, isKept);
     assert.equal(count("x"), `${writes}`);
   }
 });

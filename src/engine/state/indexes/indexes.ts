@@ -84,7 +84,7 @@ export class Indexes {
     return this.#marked.size > 0;
   }
 
-  /** Returns the figures of an index as far as it has caught up. It changes nothing, so it is allowed in a transaction. */
+  /** Returns the figures of an index as far as it has caught up. It indexes nothing, so it is allowed in a transaction. */
   statisticsOf({ name, revision }: IndexDefinition): IndexStatistics {
     const content = this.#contents.get(name);
     if (content?.revision !== revision) return notStarted;
@@ -95,9 +95,17 @@ export class Indexes {
   /** Notes that the record of a collection in `keyspace` is about to change. */
   mark(handle: number): void {
     this.#prefixes.forEachOwner(readKeyOf(this.keyspace!.arena, handle, marked), this.#markIn);
-    // A transaction can leave any number of marks. Building the indexes again then takes no memory, and little more time.
+    // A transaction can leave any number of marks. Building an index again then takes no memory, and little more time.
     if (this.#bytes.marks > limits.indexMarkBytesMax + this.#bytes.resident * markShare)
-      this.forget(this.keyspace);
+      this.#discardMostMarked();
+  }
+
+  #discardMostMarked(): void {
+    const [name] = [...this.#contents].reduce((most, each) =>
+      each[1].index.marks.usedBytes > most[1].index.marks.usedBytes ? each : most,
+    );
+    this.#discard(name);
+    this.definitions.changed.add(name);
   }
 
   readonly #markIn = (index: SearchIndex, key: Span): void => {

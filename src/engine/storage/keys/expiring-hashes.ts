@@ -198,7 +198,7 @@ function openFields({ arena, nodes }: Keyspace, handle: number): boolean {
 }
 
 /** Returns the earliest relative and the earliest absolute field deadline of a hash; 0 for none. */
-function earliestOf(keyspace: Keyspace, handle: number): readonly [span: number, point: number] {
+export function earliestOf(keyspace: Keyspace, handle: number): readonly [span: number, point: number] {
   if (openFields(keyspace, handle)) return [seekRelative(byDeadline), seekAbsolute(byDeadline)];
   const count = countOf(keyspace.arena, handle);
   let relative = 0;

@@ -60,6 +60,8 @@ export const searchDefinitions: readonly CommandDefinition[] = family("search", 
     arity: -2,
     flags: ["write"],
     reaches: "dropsIndex",
+    // With DD, it can delete as much as FLUSHDB.
+    categories: ["dangerous"],
     cost: "data",
     growth: "none",
     summary: "Deletes a search index, and with DD its documents",
