@@ -47,7 +47,7 @@ test("both versions of the kernels give the same bits, also on overflow and unde
       compare(({ memory, products, squares }) => {
         memory.set(query!);
         memory.set(stored!, storedAt);
-        return [products(4 * dimensions), squares(4 * dimensions)];
+        return [products(storedAt, 4 * dimensions), squares(storedAt, 4 * dimensions)];
       });
     }
 });
@@ -81,4 +81,29 @@ test("each of several vectors is normalized by itself, in a copy", () => {
   const numbers = Float32Array.of(3, 4, 0, -2);
   assert.deepEqual(storedVectors(vectorField("COSINE", 2), numbers), Float32Array.of(0.6, 0.8, 0, -1));
   assert.deepEqual(storedVectors(vectorField("IP", 2), numbers), Float32Array.of(3, 4, 0, -2));
+});
+
+test("vectors that follow each other in a buffer have the same distances as single ones, in any order", () => {
+  for (const [dimensions, gap] of [
+    [768, 40],
+    [16, 0],
+    [16, 2],
+    [17, 0],
+    [32_768, 0],
+  ] as const) {
+    const query = { field: vectorField("L2", dimensions), vector: randomVector(dimensions, 1), name: "d" };
+    const [count, stride] = [dimensions > 768 ? 3 : 150, 4 * dimensions + gap];
+    const bytes = Buffer.alloc(count * stride, 0xff);
+    for (let i = 0; i < count; i++)
+      bytes.set(new Uint8Array(randomVector(dimensions, 2 + i).buffer), i * stride);
+    const offsets = Array.from({ length: count }, (_, i) => i * stride);
+    for (const order of [offsets, offsets.toReversed(), offsets.filter((_, i) => i % 7 !== 5)]) {
+      const expected = order.map((at) => distanceFrom(query)(bytes, at));
+      const distance = distanceFrom(query);
+      assert.deepEqual(
+        order.map((at) => distance(bytes, at)),
+        expected,
+      );
+    }
+  }
 });

@@ -5,6 +5,8 @@ import type { VectorField } from "../schema.ts";
 import { blockBytes, storedAt, vectorModule } from "./kernels.ts";
 
 const kernels = lazyKernels(vectorModule);
+/** The most bytes that are copied ahead. They fit into the second-level cache. */
+const copiedBytesMax = 98_304;
 /** The query that is in the memory of the kernels. */
 let loaded: Uint8Array | undefined;
 
@@ -27,6 +29,7 @@ export function storedVectors({ metric, dimensions }: VectorField, numbers: Floa
 /**
  * Returns a function that computes the distance to the stored vector at an offset, which need not be aligned. The result is
  * a float32, and is the same on every member. An overflow makes it infinite, but never NaN.
+ * The function may keep a copy of the bytes that it has seen, so those must not change while it is in use.
  */
 export function distanceFrom({ field, vector }: Distance): (bytes: Buffer, at: number) => number {
   const { memory, products, squares } = kernels();
@@ -34,14 +37,27 @@ export function distanceFrom({ field, vector }: Distance): (bytes: Buffer, at: n
   const query = new Uint8Array(buffer, byteOffset, size);
   const paddedSize = Math.ceil(size / blockBytes) * blockBytes;
   const isL2 = field.metric === "L2";
+  /** The range of a buffer that is in the memory, and the end of the last vector in it. */
+  let copied: Buffer | undefined;
+  let [from, to, lastEnd] = [0, 0, 0];
   return (bytes, at) => {
     if (loaded !== query) {
       loaded = query;
+      copied = undefined;
       memory.set(query);
       if (size < paddedSize) memory.fill(0, size, paddedSize).fill(0, storedAt + size, storedAt + paddedSize);
     }
-    copyBytes(bytes, at, at + size, memory, storedAt);
-    const distance = isL2 ? squares(size) : Math.fround(1 - products(size));
+    const isAfter = bytes === copied && at >= lastEnd && (at - from) % 4 === 0;
+    if (!isAfter || at + size > to) {
+      // Memory is read faster in long runs, so the copy grows while the vectors follow each other closely.
+      const readsAhead = isAfter && at - lastEnd < size / 2 && size === paddedSize;
+      const length = readsAhead ? Math.max(size, Math.min(2 * (at + size - from), copiedBytesMax)) : size;
+      [copied, from, to] = [bytes, at, Math.min(at + length, bytes.length)];
+      copyBytes(bytes, from, to, memory, storedAt);
+    }
+    lastEnd = at + size;
+    const stored = storedAt + at - from;
+    const distance = isL2 ? squares(stored, size) : Math.fround(1 - products(stored, size));
     return Number.isNaN(distance) ? Number.POSITIVE_INFINITY : distance;
   };
 }
