@@ -89,7 +89,7 @@ async function nearest(bench: Bench): Promise<Figure[]> {
     await peerClient.call([peerQueries[0]!]),
   ];
   assert.deepEqual((ourKeys as string[]).slice(1), peerKeys, "both sides find the same vectors");
-  return compare(
+  return await compare(
     bench,
     "nearest",
     () => timed(ours, ourQueries, 1),
@@ -113,7 +113,7 @@ async function selective(bench: Bench): Promise<Figure[]> {
     await runOf(large, sized(bench, 1_000_000)),
     await runOf(small, sized(bench, 10_000)),
   ] as const;
-  return compare(bench, "selective query", ...runs);
+  return await compare(bench, "selective query", ...runs);
 }
 
 async function writes(bench: Bench): Promise<Figure[]> {
