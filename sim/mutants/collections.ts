@@ -17,7 +17,7 @@ export const collections: readonly Mutant[] = [
     rule: "Fields expire according to the timestamps of log entries (src/engine/README.md).",
     foundBy: ["simulator"],
     file: "replica/request-path.js",
-    right: "const isMaintaining = this.#engine.maintain(limits.indexStepsPerTick);",
+    right: "const isMaintaining = maintain(engine, this.#clock);",
     wrong: `const isMaintaining = true;
         for (const keyspace of this.#engine.keyspaces) {
             const before = { ...keyspace.context };

@@ -27,7 +27,7 @@ import { executeRead, executeWrite } from "./execute.ts";
 import { HOLD } from "./hold.ts";
 import { LongReads } from "./read/long-reads.ts";
 import { EngineStore } from "./store.ts";
-import { expireBatch, hasDeadline, sleepMsMax, Ticker, tickMs } from "./tick.ts";
+import { expireBatch, hasDeadline, maintain, sleepMsMax, Ticker, tickMs } from "./tick.ts";
 import { isSeen, WaitingClients } from "./waiting/waiting-clients.ts";
 import { WriteInSlices } from "./write/write-in-slices.ts";
 
@@ -234,7 +234,7 @@ export class MemoryReplica implements Replica {
   #tick(): number {
     this.store.tick();
     if (!this.#isOpen || this.#longWrite.isRunning || this.#isBatchScheduled) return 0;
-    const isMaintaining = this.#engine.maintain(limits.indexStepsPerTick);
+    const isMaintaining = maintain(this.#engine, this.#clock);
     this.waiting.tick();
     const now = this.#timeAfterPauses();
     const wallAheadMs = this.#time.correctedWallAheadMs([]);

@@ -278,7 +278,7 @@ export const raftGroup: Readonly<Record<string, RunOptions>> = {
       knobs: slowDisk,
       raft: slowElections,
       features: ["search"],
-      limits: { indexStepsPerSlice: 1, indexStepsPerTick: 1, indexBacklogStepsMax: 1 },
+      limits: { indexStepsPerSlice: 1, indexMsPerTick: 0, indexBacklogStepsMax: 1 },
     },
   ),
   resources: scenario({ seconds: 3 }, { workload: { ...crowd, hangUpChance: 0.1 }, checksResources: true }),

@@ -7,7 +7,7 @@ import { searchStates } from "./states.ts";
 
 const slices = {
   indexStepsPerSlice: 1,
-  indexStepsPerTick: 1,
+  indexMsPerTick: 0,
   indexBacklogStepsMax: 1,
   readMsPerTurn: 0,
   expiredPerEntry: 1,

@@ -46,9 +46,10 @@ export const searchLimits = {
   searchFieldWorkMax: 500_000_000,
   /** Maximum number of different words and tags in a document, ten times those of a long book. New ones take up to 30 MiB. */
   searchTermsMax: 250_000,
-  /** Steps (engine/costs.ts) of indexing with each log entry and each slice of a query, and with each tick of 10 ms. */
+  /** Steps (engine/costs.ts) of indexing with each log entry and each slice of a query or a tick. */
   indexStepsPerSlice: 500_000,
-  indexStepsPerTick: 4_000_000,
+  /** The time of each tick of 10 ms in which an index that is behind catches up. */
+  indexMsPerTick: 4,
   /** Maximum steps of indexing between two log entries. It covers an entry of the usual maximum size that is all text. */
   indexBacklogStepsMax: 100_000_000,
   /** Maximum size of the keys that wait to be indexed, plus 1/16 of the indexes. Beyond it, they are built again. */

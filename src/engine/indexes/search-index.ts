@@ -215,7 +215,7 @@ export class SearchIndex {
 }
 
 const stepsPerKey = 250;
-const stepsPerToken = 250;
+const stepsPerToken = 700;
 const stepsPerFailure = 5_000;
 const largeSteps = 1_000_000;
 const keysPerCheck = 4;

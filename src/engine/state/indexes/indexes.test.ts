@@ -113,7 +113,7 @@ test("each write is indexed before the next, but small writes to a large documen
     assert.equal(c.engine.indexes.hasMarks, false);
   }
   let analyses = 0;
-  for (let i = 0; i < 50; i++) {
+  for (let i = 0; i < 400; i++) {
     c.run("HSET", 0, "views", i);
     c.engine.maintain();
     if (!c.engine.indexes.hasMarks) analyses++;

@@ -84,6 +84,11 @@ export class Indexes {
     return this.#marked.size > 0;
   }
 
+  /** Whether any index has marks or an incomplete build. */
+  get isBehind(): boolean {
+    return this.hasMarks || this.#unbuilt.size > 0;
+  }
+
   /** Returns the figures of an index as far as it has caught up. It indexes nothing, so it is allowed in a transaction. */
   statisticsOf({ name, revision }: IndexDefinition): IndexStatistics {
     const content = this.#contents.get(name);
