@@ -90,6 +90,13 @@ export class Documents {
     return this.revisionOf(id) === revision && this.#header(id, expiredFieldsAt) === expiredFields;
   }
 
+  /** Gives a document a revision that no key has. Returns false if it already had that. */
+  invalidate(id: number): boolean {
+    if (this.revisionOf(id) === staleRevision) return false;
+    this.records.viewOf(id).setFloat64(4 * this.records.payloadOf(id), staleRevision, true);
+    return true;
+  }
+
   revisionOf(id: number): number {
     return this.records.viewOf(id).getFloat64(4 * this.records.payloadOf(id), true);
   }
@@ -178,6 +185,7 @@ function seekEntry(words: Int32Array, start: number, term: number): number {
   return start + low * entryWords;
 }
 
+const staleRevision = -1;
 const expiredFieldsAt = 2;
 const lengthAt = 3;
 const entryCountAt = 4;

@@ -23,7 +23,7 @@ import type { Memory } from "./named-records.ts";
 
 /**
  * Keeps the content of one index up to date with a keyspace. Writes only mark keys, and the content catches up later.
- * Only `marks` may be used while a write is uncommitted, because a rollback marks nothing.
+ * Only `mark` may be called while a write is uncommitted, because a rollback marks nothing.
  *
  * The index is built by a cursor that visits the keys in hash order:
  *
@@ -84,6 +84,13 @@ export class SearchIndex {
       lastFailure: this.#lastFailure,
       progress: Math.min(1, this.cursor / 2 ** 31),
     };
+  }
+
+  /** Marks a key that is about to change, unless its document is already marked. */
+  mark(name: Span): void {
+    const { documents } = this.#content;
+    const id = documents.records.find(name);
+    if (id === 0 || documents.invalidate(id)) this.marks.push(name);
   }
 
   /** Returns a reader for one query. The index must be built, and have no marks. */

@@ -117,6 +117,7 @@ test("each write is indexed before the next, but small writes to a large documen
     c.run("HSET", 0, "views", i);
     c.engine.maintain();
     if (!c.engine.indexes.hasMarks) analyses++;
+    assert.ok(c.engine.indexes.open(c.engine.indexes.all[0]!).marks.count <= 1);
   }
   assert.ok(analyses > 1 && analyses < 15, `${analyses} analyses`);
 });

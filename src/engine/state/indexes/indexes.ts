@@ -117,7 +117,7 @@ export class Indexes {
     const { marks } = index;
     const { count, residentBytes, usedBytes } = marks;
     if (count === 0) this.#marked.add(index);
-    marks.push(key);
+    index.mark(key);
     this.#bytes.resident += marks.residentBytes - residentBytes;
     this.#bytes.marks += marks.usedBytes - usedBytes;
     this.#credit += stepsPerMark;
