@@ -6,6 +6,8 @@ export const timeTolerance = {
   slew: 0.1,
   /** How long after a deadline the entry that ends it may be appended. */
   lateMs: 500,
+  /** How long a new leader appends nothing while it waits for the clocks of the voters, if those that it knows disagree. */
+  clockWaitMs: 1_000,
   /** The time with a leader that may not count after a leader change. */
   lostMs: 1_500,
   /** Clocks and offsets are rounded to whole ms. */
@@ -57,6 +59,8 @@ export class TrueTime implements Checker {
   readonly #violations: Violations = new Violations(this.name);
   readonly #brokenRules: Set<string> = new Set();
   #term = 0;
+  /** The true time until which the leader of that term may leave deadlines unprocessed. */
+  #waitsUntilMs = 0;
   /** The samples since which cluster time has been slowest in this term, and fastest in all terms. */
   #slowestSince: TimeSample | undefined;
   #fastestSince: TimeSample | undefined;
@@ -75,6 +79,9 @@ export class TrueTime implements Checker {
 
   #beginTerm(sample: TimeSample): void {
     this.#term = sample.term;
+    this.#waitsUntilMs = areSynchronized(sample.clocks)
+      ? 0
+      : sample.trueMs + timeTolerance.clockWaitMs + timeTolerance.lateMs;
     this.#slowestSince = undefined;
     this.#unlogged = [];
     // A sole voter measures its downtime with its wall clock, which may be wrong.
@@ -109,6 +116,7 @@ export class TrueTime implements Checker {
     else if (lateMs > timeTolerance.roundingMs) this.#report(sample, "delays all deadlines", lateMs);
     if (!sample.isIdle || sample.servingMs < timeTolerance.lateMs) return;
     if (sample.hasTtls) this.#lastWithTtls = sample;
+    if (sample.trueMs < this.#waitsUntilMs) return;
     if (deadlineMs > sample.appliedMs && timeMs - deadlineMs > timeTolerance.lateMs)
       this.#report(sample, "has missed a deadline", timeMs - deadlineMs);
   }
