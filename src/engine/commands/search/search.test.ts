@@ -279,3 +279,29 @@ test("too many marks discard only their own index, and repeated writes to a key 
   );
   assert.equal(found("*", "LIMIT", 0, 0), "101");
 });
+
+test("SORTBY puts missing values last, reverses ties with DESC, and takes a name with or without @", () => {
+  create("SCHEMA n NUMERIC t TEXT SORTABLE u TEXT");
+  c.run("HSET", "none", "other", 1);
+  for (const [key, n, text] of [
+    ["x", 2, "a"],
+    ["y", 1, "B"],
+    ["z", 2, "c"],
+  ] as const)
+    c.run("HSET", key, "n", n, "t", text, "u", text);
+  assert.equal(found("*", "SORTBY", "n"), "4 y x z none");
+  assert.equal(found("*", "SORTBY", "@n", "DESC"), "4 z x y none");
+  assert.equal(found("*", "SORTBY", "t", "LIMIT", 1, 2), "4 y z");
+  assert.equal(found("*", "SORTBY", "u"), "4 y x z none");
+  assert.equal(found("*", "SORTBY", "!n"), "-Property `!n` not loaded nor in schema");
+});
+
+test("the distances of results count toward the memory of a query", () => {
+  create("SCHEMA v VECTOR FLAT 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2");
+  for (let i = 0; i < 10; i++) c.run("HSET", i, "v", vector(i));
+  using _ = lowerLimits({ searchHeapBytesMax: 3_000 });
+  const within = (attributes: string) =>
+    found(`@v:[VECTOR_RANGE 100 $q]${attributes}`, "PARAMS", 2, "q", vector(0));
+  assert.match(within(""), /^10 /);
+  assert.match(within("=>{$YIELD_DISTANCE_AS: d}"), /^-TOO_LARGE FT.SEARCH needs too much memory/);
+});
