@@ -1,5 +1,6 @@
 const onlySlices = "It decides when a long command yields, and is not added to any step count.";
 const onlyProposals = "It decides what a member proposes or accepts, not how an entry is applied.";
+const onlyIndexing = "It paces the work on the content of a search index, which is not replicated.";
 const needsGrowthLimit = "It has no effect without KVORUM SCRIPTGROWTH, which version 8 lacks.";
 
 /** The weights and replay rules whose mutation changes no transcript, with their released values and the reason. */
@@ -11,6 +12,13 @@ export const undetected: Readonly<Record<string, string>> = {
     "It is charged only outside transactions, where a trim does not count toward interrupting a log entry.",
   "engine/etcd/range-reader.ts: stepsPerKeyRead = 2": onlySlices,
   "engine/etcd/writes.ts: stepsOfChange = 4": onlySlices,
+  "engine/indexes/search-index.ts: this.#steps += (1 + tokens.length) * stepsPerToken = 1": onlyIndexing,
+  "engine/indexes/search-index.ts: stepsPerKey = 250": onlyIndexing,
+  "engine/indexes/search-index.ts: stepsPerToken = 700": onlyIndexing,
+  "engine/indexes/search-index.ts: stepsPerFailure = 5000": onlyIndexing,
+  "engine/indexes/search-index.ts: largeSteps = 1000000": onlyIndexing,
+  "engine/state/indexes/indexes.ts: stepsPerMark = 20000": onlyIndexing,
+  "engine/state/indexes/indexes.ts: stepsPerWrittenByte = 1000": onlyIndexing,
   "engine/scripts/pubsub-commands.ts: state.budget.charge(stepsPerMessage + 2 * args.to) = 2":
     "It counts toward `limits.transactionWriteWorkMax`, which a script reaches only with gigabytes of messages.",
   "lua/library/load.ts: spendExtra(budget.rules.hasCalibratedCosts ? 60 * length : 20 * Math.max(length - 5 * textLength, 0)) (2) = 20":
