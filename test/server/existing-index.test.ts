@@ -65,6 +65,6 @@ test("a full store reports an existing index, and refuses a new one", async () =
   await client.pipeline([["AUTH", "secret"], words, ["SET", "k", "v"], ["CONFIG", "SET", "maxmemory", 1]]);
   assert.equal(await client.call(...words), "-Index already exists");
   assert.match(String(await client.call(...words.with(1, "other"))), /^-OOM /);
-  using stranger = await RawClient.connect(node.port);
-  assert.match(String(await stranger.call(...words)), /^-NOAUTH /);
+  using anonymous = await RawClient.connect(node.port);
+  assert.match(String(await anonymous.call(...words)), /^-NOAUTH /);
 });

@@ -46,8 +46,8 @@ export const searchLimits = {
   searchFieldWorkMax: 500_000_000,
   /** Maximum number of different words and tags in a document, ten times those of a long book. New ones take up to 30 MiB. */
   searchTermsMax: 250_000,
-  /** Steps (engine/costs.ts) of indexing with each log entry and each slice of a query or a tick. */
-  indexStepsPerSlice: 500_000,
+  /** Steps (engine/costs.ts) of indexing with each log entry and each slice of a query or a tick. Code that V8 has not optimized yet needs up to 10 ms for them. */
+  indexStepsPerSlice: 125_000,
   /** The time of each tick of 10 ms in which an index that is behind catches up. */
   indexMsPerTick: 4,
   /** Maximum steps of indexing between two log entries. It covers an entry of the usual maximum size that is all text. */

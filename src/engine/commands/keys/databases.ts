@@ -202,7 +202,7 @@ function flushdb(x: Execution): void {
   finishFlush(x, x.db === 0);
 }
 
-/** As in Redis, flushing database 0 drops all search indexes, even if it has no keys. */
+/** Flushing database 0 drops all search indexes, even if it has no keys, as in Redis. */
 function finishFlush(x: Execution, hasDatabase0: boolean): void {
   const { changes, indexes } = x.state;
   if (!x.changed) changes.onEmptyFlush?.();
