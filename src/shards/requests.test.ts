@@ -20,6 +20,18 @@ test("the kind of an error distinguishes an unknown action from a failed one", a
   await assert.rejects(requests.askOwn("ping", {}), { code: "ERR", kind: undefined });
 });
 
+test("an action that fails after its member has lost the leadership is repeated at the new leader", async () => {
+  const own = { leads: true, leaderPeer: "127.0.0.1:7001" };
+  const result = { machines: ["a"] };
+  const network = { ask: async () => ({ answer: { result } }) };
+  const requests = new ShardRequests(own as OwnShard, network as never, mockedClock);
+  requests.onLeaderAction("operation", () => {
+    own.leads = false;
+    throw new KvorumError("ERR", "no machine was started with --shards");
+  });
+  assert.deepEqual(await requests.askOwn("operation", {}), result);
+});
+
 test("senders and handlers that contradict the table of actions do not compile", async () => {
   const requests = localRequests();
   // @ts-expect-error: the name is misspelled

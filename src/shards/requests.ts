@@ -49,15 +49,21 @@ export class ShardRequests {
     // A stale address may lead to a member of another shard, which must not answer in its place.
     if (to !== undefined && !(own.isCurrent && to === own.number))
       return { refusal: "LOADING", message: `${own.id} does not serve shard ${to} at the moment` };
-    if (handler.needsLeader && !own.leads)
-      return { refusal: "NOT_LEADER", message: `shard ${own.number} has no leader`, leader: own.leaderPeer };
+    if (handler.needsLeader && !own.leads) return this.#referral();
     try {
       // The sender has proved that it knows the cluster secret, so its fields are trusted to match the table.
       return { result: await handler.run(Object(fields) as never) };
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
+      // A member that has lost its leadership meanwhile has also forgotten what only a leader knows, such as the machines.
+      if (handler.needsLeader && !own.leads) return this.#referral();
       return { refusal: error.code, message: error.message };
     }
+  }
+
+  #referral(): PeerReply {
+    const { number, leaderPeer } = this.#own;
+    return { refusal: "NOT_LEADER", message: `shard ${number} has no leader`, leader: leaderPeer };
   }
 
   /** Executes an action at this member, or at its leader if the action needs that. */
