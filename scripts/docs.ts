@@ -23,6 +23,7 @@ const titles: Readonly<Record<CommandGroup, string>> = {
   geo: "Geospatial indexes",
   stream: "Streams",
   json: "JSON",
+  bf: "Bloom filters",
   search: "Search",
   generic: "Keys",
   transactions: "Transactions",

@@ -179,5 +179,12 @@ export const commandWorkloads: Readonly<Record<string, readonly Repeated[]>> = {
       "JSON.NUMINCRBY docs $[*].load 0.1 | JSON.SET docs $[*].visits $i",
     ),
   ],
+  "Bloom filters": [
+    ...repeat(5_000, "BF.ADD filter $i | BF.EXISTS filter $r | BF.ADD filter:$r $i | BF.INFO filter"),
+    ...repeat(
+      20,
+      "BF.MADD filter 1000[$i] | BF.MEXISTS filter 1000[$r] | BF.RESERVE filter:$i:new 0.01 500000",
+    ),
+  ],
   coordination: [...repeat(5_000, "GETREV key:$r"), ...repeat(100, "RANGE FROM key:$r LIMIT 100")],
 };

@@ -161,6 +161,11 @@ export const selections: Readonly<Record<string, readonly Selection[]>> = {
     ],
   ],
   "Everyday commands": [["commands", meanName, "Geometric mean of all operations", "Redis"]],
+  "Bloom filters": [
+    ["bloom", "BF.ADD CPU", "BF.ADD, pipelined", "kvorum's SET"],
+    ["bloom", "BF.EXISTS CPU", "BF.EXISTS, pipelined", "kvorum's GET"],
+    ["bloom", "BF.ADD in MULTI CPU", "BF.ADD in MULTI, 100 MB", "1 MB"],
+  ],
   Search: [
     ["search", "nearest CPU", "Nearest 10 of 20,000 vectors of 768", "Redis' exact VSIM"],
     ["search", "selective query CPU", "Selective query, 1 million documents", "10,000"],

@@ -1,5 +1,6 @@
 import type { Row } from "../row.ts";
 import { asynchronous } from "./async.ts";
+import { bloom } from "./bloom.ts";
 import { bulk, bulkQuorum } from "./bulk.ts";
 import { cache } from "./cache.ts";
 import { client } from "./client.ts";
@@ -58,6 +59,7 @@ export const rows: readonly Row[] = [
   rateLimiter,
   json,
   search,
+  bloom,
   rest,
   bulk,
   memoryPerKey,

@@ -8,15 +8,13 @@ import {
   vectorGenerator,
   wordOf,
 } from "../load/search-documents.ts";
-import { cpuMicros } from "../measure/cpu.ts";
+import { type Command, connections, pipelineLength, timeCommands } from "../load/timed-commands.ts";
 import { pick } from "../pairs.ts";
 import { ask, infoNumber } from "../peers/ask.ts";
 import type { Server } from "../peers/server.ts";
 import type { Figure, Findings } from "../results.ts";
 import type { Bench, Row } from "../row.ts";
 
-const connections = 50;
-const pipelineLength = 16;
 const quickDivisor = 20;
 
 export const search: Row = {
@@ -27,7 +25,6 @@ export const search: Row = {
   run: measure,
 };
 
-type Command = readonly string[];
 type Run = () => Promise<{ readonly cpuMicrosPerOp: number }>;
 
 async function measure(bench: Bench): Promise<Findings> {
@@ -92,8 +89,8 @@ async function nearest(bench: Bench): Promise<Figure[]> {
   return await compare(
     bench,
     "nearest",
-    () => timed(ours, ourQueries, 1),
-    () => timed(peer, peerQueries, 1),
+    () => timeCommands(ours, ourQueries, 1),
+    () => timeCommands(peer, peerQueries, 1),
   );
 }
 
@@ -107,7 +104,7 @@ async function selective(bench: Bench): Promise<Figure[]> {
       const owner = (i * 7_919) % (count / documentsPerOwner);
       return ["FT.SEARCH", "notes", `@time:[0 +inf] ${wordOf(0)} @owner:{user${owner}}`];
     });
-    return () => timed(server, queries);
+    return () => timeCommands(server, queries);
   };
   const runs = [
     await runOf(large, sized(bench, 1_000_000)),
@@ -130,8 +127,8 @@ async function writes(bench: Bench): Promise<Figure[]> {
     );
     const catchUp = ["FT.SEARCH", "notes", "@owner:{nobody}"];
     const runs = [
-      () => timed(indexed, commands, connections, catchUp),
-      () => timed(plain, commands),
+      () => timeCommands(indexed, commands, connections, catchUp),
+      () => timeCommands(plain, commands),
     ] as const;
     figures.push(...(await compare(bench, label, ...runs)));
   }
@@ -208,30 +205,6 @@ async function compare(bench: Bench, label: string, ours: Run, peer: Run): Promi
   return [
     { name: `${label} CPU`, unit: "µs/op", better: "lower", ...pick(runs, (run) => run.cpuMicrosPerOp) },
   ];
-}
-
-/** Sends commands over several connections, and then `last`. */
-async function timed(
-  server: Server,
-  commands: readonly Command[],
-  clients: number = connections,
-  last: Command = ["PING"],
-): ReturnType<Run> {
-  const pipelines = await Promise.all(Array.from({ length: clients }, () => Pipeline.open(server.port)));
-  const before = cpuMicros(server.pids);
-  let next = 0;
-  await Promise.all(
-    pipelines.map(async (pipeline) => {
-      while (next < commands.length) {
-        next += pipelineLength;
-        await pipeline.call(commands.slice(next - pipelineLength, next));
-      }
-    }),
-  );
-  await pipelines[0]!.call([last]);
-  const cpuMicrosPerOp = (cpuMicros(server.pids) - before) / commands.length;
-  for (const pipeline of pipelines) pipeline[Symbol.dispose]();
-  return { cpuMicrosPerOp };
 }
 
 function fillDocuments(server: Server, prefix: string, count: number): Promise<void> {

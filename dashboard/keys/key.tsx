@@ -19,9 +19,10 @@ import { type Details, detailCommands, detailsOf } from "./details.ts";
 import { readDocument } from "./documents.ts";
 import { drafts } from "./drafts.ts";
 import { Elements } from "./elements.tsx";
+import { FilterView } from "./filter.tsx";
 import { Groups } from "./groups.tsx";
 import { kinds } from "./kinds.ts";
-import { documentType, typeLabel } from "./types.tsx";
+import { documentType, filterType, typeLabel } from "./types.tsx";
 import { OrphanedDraft, WholeValue } from "./whole-value.tsx";
 
 interface KeyProps {
@@ -117,6 +118,7 @@ export function KeyView({ db, name, hasLeader, changed }: KeyProps) {
             isLeaseKnown={content.lease !== undefined}
           />
         )}
+        {content?.type === filterType && <FilterView {...part} />}
         {content?.type === "stream" && <QueueNotice db={db} name={name} />}
         {content?.type === "stream" && (
           <Segments<typeof tab> label="Stream" names={["Entries", "Groups"]} chosen={tab} choose={setTab} />
@@ -202,6 +204,7 @@ async function readValue(
     const text = await readDocument(db, name, size);
     return { length: text?.length, value: text?.slice(0, editableBytesMax + 1) };
   }
+  if (type === filterType) return { length: undefined, value: undefined };
   const [key, kind] = [wire(name), kinds[type]];
   const commands: Argument[][] = kind
     ? [[kind.count, key]]

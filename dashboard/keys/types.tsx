@@ -2,17 +2,21 @@ import { kinds } from "./kinds.ts";
 
 /** The reply of TYPE for a JSON document. */
 export const documentType = "ReJSON-RL";
+/** The reply of TYPE for a Bloom filter. */
+export const filterType = "MBbloom--";
+
+const labels: Readonly<Record<string, string>> = { [documentType]: "json", [filterType]: "bloom", none: "gone" };
 
 /** Returns the name under which a reply of TYPE is shown. */
 export function typeLabel(type: string): string {
-  return type === documentType ? "json" : type === "none" ? "gone" : type;
+  return labels[type] ?? type;
 }
 
 export function TypeBadge({ type }: { readonly type: string }) {
   return <span class={`type ${typeLabel(type)}`}>{typeLabel(type)}</span>;
 }
 
-/** The options of a select element, one for each type. */
+/** The options of a select element, one for each type that can be created with its content. */
 export function TypeOptions() {
   return (
     <>
@@ -43,6 +47,7 @@ export function TypeSelect({ type, disabled, choose }: TypeSelectProps) {
     >
       <option value="">All types</option>
       <TypeOptions />
+      <option value={filterType}>{typeLabel(filterType)}</option>
     </select>
   );
 }

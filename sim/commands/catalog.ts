@@ -25,6 +25,12 @@ export const comparedCommands: readonly Maker[] = [
     DUMP @list; DUMP @set; DUMP @zset; DUMP @hash; DUMP s; DUMP document; DELIFEQ a 1
     COPY @list @list REPLACE; COPY @set @set REPLACE; COPY @zset @zset REPLACE; COPY @hash @hash REPLACE`,
   ),
+  ...makersOf(
+    2,
+    `BF.RESERVE filter 0.01 9000; BF.INSERT filter CAPACITY 1 EXPANSION 60 ITEMS @set @hash; BF.ADD filter @list
+    BF.MADD filter @zset @set; BF.EXISTS filter @list; BF.MEXISTS filter @set @hash; BF.CARD filter; BF.INFO filter
+    BF.SCANDUMP filter 1; BF.LOADCHUNK filter 5 bits; DUMP filter; DEL filter`,
+  ),
 ];
 
 /** Commands that change none of the compared keys, and whose replies depend on the server or on other clients. */

@@ -64,6 +64,15 @@ export const stepsPerSparseRegister = 100;
 /** Steps per register in the reply of PFDEBUG. */
 export const stepsPerListedRegister = 30;
 
+// Bloom filters
+
+/** Steps to hash one item, excluding its bytes, and for the cache misses of its bits. */
+export const stepsPerFilterItem = 400;
+/** Steps to test or set one bit. */
+export const stepsPerProbe = 20;
+/** Steps to size a layer and to enter it in the header, excluding its chunks. */
+export const stepsPerBuiltLayer = 15_000;
+
 // Collections
 
 /** Steps per element that a command reads or skips. */

@@ -200,6 +200,8 @@ const replayRules = {
   searchIndexes: 12,
   /** An ACL rule that denies a first argument, such as `-json.get|key`, has no effect instead of allowing it. */
   ignoredArgumentDenials: 12,
+  /** Bloom filters, with their commands and DUMP payloads. */
+  bloomFilters: 12,
 } as const;
 
 /**

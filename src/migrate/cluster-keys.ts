@@ -204,8 +204,8 @@ const nodeQueries = /^(?:INFO|KVORUM STATUS|CONFIG GET|(?:ACL|CLIENT) LIST)\b/;
 /** Matches errors that affect all keys, not just the one in the command. */
 const fatalErrors =
   /^(?:OOM|MISCONF|NO(?!GROUP)[A-Z]+|LOADING|BUSY|READONLY|CLUSTERDOWN|ERR unknown command|ERR '[^']+' needs a newer release)/;
-/** Commands whose callers handle their absence. Redis before 7.4 lacks both, and later ones may lack JSON. */
-const optionalCommands: ReadonlySet<string> = new Set(["HPEXPIRETIME", "JSON.TYPE"]);
+/** Commands whose callers handle their absence. Redis before 7.4 lacks HPEXPIRETIME, and any server may lack a module. */
+const optionalCommands: ReadonlySet<string> = new Set(["BF.LOADCHUNK", "HPEXPIRETIME", "JSON.TYPE"]);
 /**
  * The command timeout. It allows for an election, or for a cluster that is still busy with earlier writes.
  */

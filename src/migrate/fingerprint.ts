@@ -4,8 +4,12 @@ import type { StreamId } from "../base/stream-id.ts";
 import { viewOf } from "../base/words.ts";
 import { encodeDocument } from "../json/document.ts";
 import { systemRandom } from "../platform/random.ts";
+import type { BloomFilter } from "../rdb/bloom/filter.ts";
+import { encodeHeader } from "../rdb/bloom/header.ts";
 import type { StreamSink, ValueKind, ValueSink } from "../rdb/value.ts";
 import { hasRoundedNumber } from "./rounding.ts";
+
+type Kind = ValueKind | "document" | "filter";
 
 /**
  * Computes a short digest of a value: equal values have the same `text`. The element order of sets, hashes
@@ -16,7 +20,7 @@ export class Fingerprint implements ValueSink {
   unknownKind = "";
   /** The total size of all elements, in bytes. */
   bytes = 0;
-  #kind: ValueKind | "document" = "string";
+  #kind: Kind = "string";
   #count = 0;
   readonly #sums = [0, 0];
   readonly #names = [0, 0];
@@ -31,7 +35,7 @@ export class Fingerprint implements ValueSink {
     return `${this.#kind} ${this.#count} ${this.#sums}`;
   }
 
-  begin(kind: ValueKind | "document"): void {
+  begin(kind: Kind): void {
     this.#kind = kind;
     this.#count = 0;
     this.#sums.fill(0);
@@ -96,6 +100,13 @@ export class Fingerprint implements ValueSink {
     }
     this.begin("document");
     this.item(stored, 0, stored.length);
+    this.end();
+  }
+
+  filter(filter: BloomFilter): void {
+    this.begin("filter");
+    this.#words(encodeHeader(filter));
+    for (const bitmap of filter.bitmaps) this.#words(bitmap);
     this.end();
   }
 

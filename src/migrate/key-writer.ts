@@ -1,6 +1,8 @@
 import { KvorumError } from "../base/errors.ts";
 import { limits } from "../base/limits.ts";
 import { ReplyError } from "../protocol/reply.ts";
+import type { BloomFilter } from "../rdb/bloom/filter.ts";
+import { totalOf } from "../rdb/bloom/header.ts";
 import { encodeDump } from "../rdb/dump.ts";
 import type { StreamSink, ValueKind, ValueSink } from "../rdb/value.ts";
 import { type RdbVersion, redis7Version } from "../rdb/version.ts";
@@ -8,6 +10,7 @@ import { quoted } from "../remote/escape.ts";
 import type { SendCommand } from "./cluster-keys.ts";
 import { cannotHold } from "./compare.ts";
 import { documentProblem } from "./documents.ts";
+import { chunksOf, missingFilterSupport } from "./filters.ts";
 import type { InFlightWrites } from "./in-flight-writes.ts";
 import type { ImportReport } from "./report.ts";
 import { hasRoundedNumber, roundedNumber } from "./rounding.ts";
@@ -145,6 +148,28 @@ export class KeyWriter implements ValueSink {
       problem === "" ? change : documentProblem(ask, key, problem),
     );
     this.#inFlight.add(payload.length, write.then(done));
+  }
+
+  filter(filter: BloomFilter): void {
+    const { ask, key, deadline, done } = this.#to;
+    const bytes = totalOf(filter.layers, "bytes");
+    const commands: Words[] = [];
+    if (bytes <= partBytesMax) commands.push(this.#restore(encodeDump(9, (value) => value.filter(filter))));
+    else {
+      commands.push(["DEL", key]);
+      for (const chunk of chunksOf(filter, partBytesMax)) commands.push(["BF.LOADCHUNK", key, ...chunk]);
+      if (deadline !== 0) commands.push(["PEXPIREAT", key, deadline]);
+    }
+    const to = this.#to;
+    const write = async (): Promise<string> => {
+      const obstacle = await missingFilterSupport(ask, key);
+      if (obstacle !== "") return obstacle;
+      const problem = await this.#send(commands, to);
+      // A filter that lacks a chunk would deny having items that were added to it.
+      if (problem !== "" && commands.length > 1) await ask(["DEL", key]);
+      return problem;
+    };
+    this.#inFlight.add(bytes, write().then(done));
   }
 
   unknown(what: string): void {

@@ -1,11 +1,13 @@
 import { KvorumError } from "../base/errors.ts";
 import { limits } from "../base/limits.ts";
 import { type Reply, ReplyError } from "../protocol/reply.ts";
+import { filterType } from "../rdb/bloom/filter.ts";
 import { decodeDump, dialectOfDump } from "../rdb/dump.ts";
 import { documentType } from "../rdb/module.ts";
 import { type ValueSink, valueTypes } from "../rdb/value.ts";
 import { isUnsupported, type SendCommand } from "./cluster-keys.ts";
 import { documentIn, giveDocument, isDocument, readDocument } from "./documents.ts";
+import { readFilterInChunks } from "./filters.ts";
 import { isTooLarge, PageSize, valid } from "./pages.ts";
 import { readStreamInPages } from "./stream-pages.ts";
 
@@ -60,6 +62,7 @@ async function readInParts(
   else if (type === "stream" && sink.stream !== undefined)
     await readStreamInPages(ask, key, sink.stream(), onPage);
   else if (type === documentType) await readDocument(ask, key, sink);
+  else if (type === filterType) await readFilterInChunks(ask, key, sink);
   else if (type !== "none") sink.unknown(`a value of the type ${type}`);
 }
 

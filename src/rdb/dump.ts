@@ -1,11 +1,12 @@
 import { KvorumError } from "../base/errors.ts";
 import { viewOf } from "../base/words.ts";
+import { filterId } from "./bloom/filter.ts";
 import { Crc64 } from "./crc64.ts";
 import { codes } from "./file.ts";
 import { RdbInput } from "./input.ts";
 import { Output } from "./output.ts";
 import { readValue } from "./read-value.ts";
-import { isStreamType, type ValueSink } from "./value.ts";
+import { isStreamType, type ValueSink, valueTypes } from "./value.ts";
 import { type Dialect, dialectOf, type RdbVersion, redis7Version } from "./version.ts";
 import { ValueWriter } from "./write-value.ts";
 
@@ -55,6 +56,12 @@ export function wrongFooter(): KvorumError {
 export function isStreamDump(bytes: Buffer, from: number, to: number): boolean {
   const dialect = to - from < dumpFooterBytes ? undefined : dialectOfDump(bytes, to);
   return dialect !== undefined && isStreamType(bytes[from]!, dialect) && hasValidFooter(bytes, from, to);
+}
+
+/** Whether the payload begins like a Bloom filter in the format that kvorum reads. */
+export function isFilterDump(bytes: Buffer, from: number, to: number): boolean {
+  const id = bytes.subarray(from + 1, Math.min(to, from + 1 + filterId.length));
+  return bytes[from] === valueTypes.module && id.equals(filterId);
 }
 
 /** Returns the dialect of the payload that ends at `to`, or undefined if kvorum cannot read its version. */

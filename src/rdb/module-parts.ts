@@ -1,5 +1,5 @@
 import { viewOf } from "../base/words.ts";
-import { type RdbInput, readLength, type Steps } from "./input.ts";
+import { type RdbInput, readLength, type Steps, skipLongText } from "./input.ts";
 import { skipBytes, skipTexts } from "./skip-value.ts";
 
 /**
@@ -68,8 +68,8 @@ export function* skipModuleParts(input: RdbInput, where: string): Steps<boolean>
     if (kind <= partKinds.unsigned) {
       if ((yield* readLength(input)) === 0) continue;
     } else if (kind <= partKinds.double) yield* skipBytes(input, kind === partKinds.float ? 4 : 8);
-    else if (kind === partKinds.string) yield* skipTexts(input, 1);
-    else input.refuse(`a part of the unknown kind ${kind} in ${where}`);
+    else if (kind !== partKinds.string) input.refuse(`a part of the unknown kind ${kind} in ${where}`);
+    else if (!(yield* skipLongText(input))) yield* skipTexts(input, 1);
     hasData = true;
   }
 }

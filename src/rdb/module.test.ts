@@ -43,7 +43,7 @@ test("a document is written as version 3 of ReJSON-RL, and read again", () => {
 
 test("other modules, later versions and sinks without documents get a description", () => {
   const parts = [text("{}")];
-  assert.equal(decode(moduleDump(moduleValue(3, parts, "MBbloom--"))), "a value of the module MBbloom--");
+  assert.equal(decode(moduleDump(moduleValue(3, parts, "MBbloomCF"))), "a value of the module MBbloomCF");
   assert.equal(decode(moduleDump(moduleValue(5, parts))), "a JSON document in version 5 of its format");
   const corrupt = moduleDump(moduleValue(4, [hex("ff")]));
   assert.equal(decode(corrupt, undefined, new Collector()), "a value of the module ReJSON-RL");

@@ -1,3 +1,4 @@
+import { filterType, filterVersion, readFilter } from "./bloom/filter.ts";
 import { readCbor } from "./document/cbor.ts";
 import { JsonText, OversizedDocument } from "./document/json-text.ts";
 import { readNodes } from "./document/nodes.ts";
@@ -17,10 +18,22 @@ const versions = { nodes: 0, indexedText: 2, text: 3, cbor: 4 } as const;
 const readableVersions: readonly number[] = Object.values(versions);
 const writtenId = moduleId(documentType, versions.text);
 
-/** Reads a module value. Passes a JSON document to `sink.document`, and reports any other value as unknown. */
+/** Reads a module value. Passes a JSON document or a Bloom filter to the sink, and reports any other value as unknown. */
 export function* readModuleValue(input: RdbInput, sink: ValueSink): Steps {
   const { name, version } = yield* readModuleId(input);
   const what = `a value of the module ${name}`;
+  if (name === filterType && version === filterVersion && sink.filter !== undefined) {
+    const filter = yield* readFilter(input);
+    if (typeof filter === "string") {
+      // RESTORE stops here with the reason. Skipping an oversized bitmap would call the payload corrupt.
+      sink.unknown(filter);
+      yield* skipModuleParts(input, what);
+    } else {
+      yield* enterPart(input, partKinds.end);
+      sink.filter(filter);
+    }
+    return;
+  }
   let unknown: string | undefined = what;
   if (name === documentType && sink.document !== undefined) {
     unknown = readableVersions.includes(version)

@@ -1,5 +1,6 @@
 import type { Int64 } from "../base/int64.ts";
 import type { StreamId } from "../base/stream-id.ts";
+import type { BloomFilter } from "./bloom/filter.ts";
 import type { Idempotency } from "./idempotency.ts";
 import type { Dialect } from "./version.ts";
 
@@ -46,9 +47,11 @@ export interface ValueSink {
    * canonical. If this method is absent, `unknown` is called.
    */
   document?(text: Buffer, from: number, to: number): void;
+  /** Called instead of `begin` and `end` with a valid Bloom filter, which the sink may retain. If this method is absent, `unknown` is called. */
+  filter?(filter: BloomFilter): void;
   /**
    * Called instead of `begin` and `end` for an unsupported value, with a description such as "a value of the
-   * module MBbloom--".
+   * module MBbloomCF".
    */
   unknown(what: string): void;
   /**

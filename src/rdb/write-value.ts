@@ -1,5 +1,6 @@
 import { assert } from "../base/assert.ts";
 import { KvorumError } from "../base/errors.ts";
+import { type BloomFilter, writeFilter } from "./bloom/filter.ts";
 import { beginDocument, endDocument } from "./module.ts";
 import type { Output } from "./output.ts";
 import { SmallCollection } from "./small-collection.ts";
@@ -125,6 +126,15 @@ export class ValueWriter implements ValueSink {
     beginDocument(out);
     out.text(text, from, to);
     endDocument(out);
+  }
+
+  filter(filter: BloomFilter): void {
+    const out = this.beginEncoded(valueTypes.module);
+    const writeBitmap = (layer: number): Iterable<void> => {
+      out.text(filter.bitmaps[layer]!, 0, filter.layers[layer]!.bytes);
+      return [];
+    };
+    for (const _ of writeFilter(out, filter, writeBitmap));
   }
 
   /** Writes the type code of a value that the caller encodes. Returns the output for it. */

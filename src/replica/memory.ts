@@ -20,6 +20,7 @@ import {
   type Origin,
   type Replica,
   type Request,
+  type ScriptMemory,
   type Verdict,
 } from "./contract.ts";
 import { heldByMember, outOfMemory } from "./errors.ts";
@@ -56,6 +57,8 @@ export class MemoryReplica implements Replica {
   readonly #ticker: Ticker;
   readonly #longReads: LongReads;
   readonly #longWrite: WriteInSlices;
+  /** The memory limit of the server, which the origins of its clients provide. */
+  #memory: ScriptMemory | undefined;
   #isOpen = true;
   #isTimeFresh = false;
   /** Whether the next batch of expired keys is scheduled. Ticks then remove none, so that an iteration has one batch. */
@@ -67,6 +70,7 @@ export class MemoryReplica implements Replica {
     this.#clock = clock;
     engine.raiseVersion(Math.min(engineVersionMax, versionHold));
     engine.subscribers.hasLog = false;
+    engine.growthLimit.localRoom = () => this.#memory?.allowance()[0] ?? Number.POSITIVE_INFINITY;
     engine.waiters.presence.beginEntry(caller.term);
     this.#time = new ClusterTime(clock, engine, true);
     this.pauses = new Pauses({ clock, toleranceMs: 5 * tickMs, commandMsMax: () => commandMsMaxOf(engine) });
@@ -115,6 +119,7 @@ export class MemoryReplica implements Replica {
     if (!command.isPlain) this.#engine.budget.limitScriptPages(this.#engine.executor.scriptPagesMax);
     if (mayWait(command, args)) return this.#submitWaiting(request);
     const { executor, indexes } = this.#engine;
+    this.#memory ??= origin.scriptMemory;
     if (command.isLogged) indexes.noteWrites(args.to - args.from);
     // The engine's time is current, so no read finds a key that still has to be removed.
     const slice = command.isLogged

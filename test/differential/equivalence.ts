@@ -118,7 +118,7 @@ function isShared(fullName: string): boolean {
   return (
     since !== undefined &&
     /^\d/.test(since) &&
-    !/^(debug\||commandlog|json\.|ft\.|client\|capa)/.test(fullName)
+    !/^(debug\||commandlog|json\.|bf\.|ft\.|client\|capa)/.test(fullName)
   );
 }
 

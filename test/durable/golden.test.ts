@@ -94,6 +94,7 @@ const inSnapshot: readonly (readonly [number, readonly (string | Buffer)[]])[] =
   [0, "FT.CREATE dropped PREFIX 1 indexed: SCHEMA n NUMERIC".split(" ")],
   [0, ["HSET", "indexed:valid", "n", "1"]],
   [0, ["HSET", "indexed:invalid", "n", "one"]],
+  [0, ["BF.INSERT", "filter", "CAPACITY", "2", "EXPANSION", "2000", "ITEMS", "a", "b", "c"]],
 ];
 /** Commands from a client of another member that has not got its reply yet. */
 const waiting: readonly (readonly string[])[] = [
@@ -114,6 +115,8 @@ const inLog: readonly (readonly [number, readonly (string | Buffer)[]])[] = [
   [1, ["BITFIELD", "large bitmap", "INCRBY", "u8", "0", "2", "SET", "u8", "4294967288", "1"]],
   [0, ["JSON.NUMINCRBY", "document", "$.n", "9007199254740992"]],
   [0, ["JSON.DEL", "document", "$.long[?(@ =~ '2$')]"]],
+  [0, ["BF.MADD", "filter", "c", "d"]],
+  [0, ["BF.ADD", "small filter", "a"]],
   [0, ["FT.DROPINDEX", "dropped", "DD"]],
   [0, "FT.CREATE texts SCHEMA t TEXT v VECTOR FLAT 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2".split(" ")],
   [33, ["COPY", "high database", "copied", "DB", "16"]],
@@ -167,7 +170,9 @@ const bitmapReads: readonly (readonly string[])[] = [
 const hasOwnOrder: ReadonlySet<string> = new Set(["LRANGE", "ZRANGE"]);
 
 async function stateOf(run: DurableRun): Promise<string[]> {
-  const state = dump(run.engine).filter((line) => !/^(?:1 large|0 offered \w+ stream|0 once) /.test(line));
+  const state = dump(run.engine).filter(
+    (line) => !/^(?:1 large|0 offered \w+ stream|0 once|0 (?:small )?filter) /.test(line),
+  );
   const client = run.client();
   client.db = 1;
   for (const words of large) {
@@ -182,6 +187,12 @@ async function stateOf(run: DurableRun): Promise<string[]> {
   client.db = 0;
   if ((await client.call("EXISTS", "document")) === ":1\r\n")
     state.push(await client.call("JSON.GET", "document"));
+  if ((await client.call("EXISTS", "filter")) === ":1\r\n")
+    state.push(
+      await client.call("BF.INFO", "filter"),
+      await client.call("BF.MEXISTS", "filter", ..."abcde"),
+      await client.call("DUMP", "small filter"),
+    );
   for (const key of ["offered true stream", "offered false stream"])
     if ((await client.call("EXISTS", key)) === ":1\r\n")
       state.push(await client.call("XLEN", key), await client.call("XPENDING", key, "g"));

@@ -7,7 +7,7 @@ import { poolLimits } from "./site.ts";
 /** The limits that need no case, by reason. */
 const unfillable: Readonly<Record<string, string>> = {
   "Bounds one command, request, reply or value. test/extremes reaches those that take memory": `
-    keyBytesMax valueBytesMax stringBytesMax editedBytesMax elementBytesMax mgetBytesMax sparseSketchBytesMax
+    keyBytesMax valueBytesMax stringBytesMax filterBytesMax editedBytesMax elementBytesMax mgetBytesMax sparseSketchBytesMax
     bulkBytesMax commandBytesMax itemBytesMax scriptLogLinesMax scriptBytesMax argumentsMax serverCommandArgumentsMax
     serverCommandBytesMax combinedKeysMax argumentsKept argumentsAnnouncedMax unauthenticatedArgumentsMax
     unauthenticatedBulkBytesMax textLineBytesMax openingBytesMax transactionOwnReplyBytesMax lcsCellsMax patternBytesMax

@@ -198,6 +198,32 @@ export const memoryLoads: Readonly<Record<string, (scale: number) => Load>> = {
       pipeline(times(130_000, (i) => ["SETBIT", "sparse", `${i * 33_000}`, "1"])),
     ],
   }),
+  "bloom-filters": (scale) => ({
+    steps: [
+      ...growing(1_000_000, 1_000_000_000, (items) => [
+        ...aloneAndNested(`BF.RESERVE a 0.01 ${items}`),
+        stepOf(["BF.MADD", "a", ...times(100_000 * scale, String)]),
+        ...["DUMP a", "COPY a b"].flatMap(aloneAndNested),
+        single("DEL", "a", "b"),
+      ]),
+      multi(times(100, (i) => ["BF.RESERVE", `m${i}`, "0.01", "20000000"])),
+      // The second item of each filter asks for 50 KB, and a later one for 2 GB.
+      pipeline(
+        times(10_000 * scale, (i) => [
+          "BF.INSERT",
+          `${i}`,
+          "CAPACITY",
+          "1",
+          "EXPANSION",
+          "32768",
+          "ITEMS",
+          "a",
+          "b",
+        ]),
+      ),
+      { ...pipeline(times(100, (i) => ["BF.RESERVE", `p${i}`, "0.01", "20000000"])), clients: 10 },
+    ],
+  }),
   "watched-bitmaps": () => ({
     steps: [
       { clients: 1, createRequest: () => ({ key: btoa("s"), range_end: btoa("t") }) },

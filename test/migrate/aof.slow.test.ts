@@ -131,8 +131,8 @@ test("an incomplete AOF, or one that kvorum cannot replay, fails the import with
   await fails(base, /^not copied: the other files of the AOF .* its manifest is missing/, ["a"]);
   writeFileSync(manifest, "file a.1.base.aof seq 1 type b\nfile a.1.incr.aof seq 1 type i\n");
   await fails(base, /a\.1\.incr\.aof: no such file/, []);
-  writeFileSync(incr, commands("SET b 1", "BF.ADD seen 1", "MULTI", "SET c 1"));
-  const unsupported = /^BF.ADD in the AOF failed \(kvorum does not support it\), 1 key: "seen"\n/;
+  writeFileSync(incr, commands("SET b 1", "CF.ADD seen 1", "MULTI", "SET c 1"));
+  const unsupported = /^CF.ADD in the AOF failed \(kvorum does not support it\), 1 key: "seen"\n/;
   await fails(manifest, new RegExp(`${unsupported.source}.*incomplete command or transaction`), ["a", "b"]);
   appendFileSync(incr, "garbage\r\n");
   await fails(manifest, /the AOF is corrupt at byte \d+/, []);

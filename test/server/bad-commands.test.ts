@@ -57,7 +57,7 @@ refused("the error for a command of a missing feature names the feature", [
   [["FT.AGGREGATE", "idx", "*"], unknown("FT.AGGREGATE", "'idx' '*' ") + searchCommands],
   [["ft._aliaslist"], `${unknown("ft._aliaslist", "")} ${searchCommands}`],
   [["ts.add", "k"], unknown("ts.add", "'k' ") + lacks("time series")],
-  [["BF.ADD", "k"], unknown("BF.ADD", "'k' ") + lacks("Bloom filters")],
+  [["CF.ADD", "k"], unknown("CF.ADD", "'k' ") + lacks("cuckoo filters")],
   [["VADD", "k"], unknown("VADD", "'k' ") + lacks("vector sets")],
   [["FT", "k"], unknown("FT", "'k' ")],
   [["VADD.X", "k"], unknown("VADD.X", "'k' ")],

@@ -28,7 +28,7 @@ export interface DataOptions {
 export function keysOfEachType(prefix: string, elementBytes: number): Words[] {
   return [
     ...linesOf(`SET @string 1; HSET @hash gone 1; RPUSH @list gone; SADD @set gone; GEOADD @zset 1 1 gone
-      XADD @stream 1 gone 1; JSON.SET @json $ {"gone":["text"]}; PFADD @hll gone`),
+      XADD @stream 1 gone 1; JSON.SET @json $ {"gone":["text"]}; PFADD @hll gone; BF.ADD @filter gone`),
     ["SADD", "@large", ...namesOf(elementBytes)],
   ].map(([name, key, ...rest]) => [name!, key!.replace("@", prefix), ...rest]);
 }
@@ -83,6 +83,7 @@ export const stableReads: readonly Words[] = linesOf(`
   XINFO STREAM @
   JSON.GET @; JSON.MGET absent @ $; JSON.TYPE @; JSON.STRLEN @ $.gone[0]; JSON.ARRINDEX @ $.gone "text"; JSON.ARRLEN @ $.gone
   JSON.OBJKEYS @; JSON.OBJLEN @; JSON.RESP @; JSON.DEBUG MEMORY @
+  BF.EXISTS @ gone; BF.MEXISTS @ gone; BF.CARD @; BF.INFO @; BF.SCANDUMP @ 1
   EXISTS @; TYPE @; TOUCH @; TTL @; PTTL @; EXPIRETIME @; PEXPIRETIME @; DUMP @; OBJECT ENCODING @; OBJECT REFCOUNT @
   SORT_RO @ ALPHA; SORT_RO sorted BY nosort GET gone:* GET gone:*->gone GET part:*->gone
   DBSIZE; KEYS *; KEYS @; SCAN 0 COUNT 9999; SCAN 0 COUNT 999 TYPE hash; CLUSTER COUNTKEYSINSLOT <slot>

@@ -33,7 +33,7 @@ test("the hash is exact for any bytes at any offset", () => {
     fc.property(fc.uint8Array({ maxLength: 40 }), fc.nat(5), (bytes, start) => {
       const buffer = new Uint8Array(start + bytes.length + 3).fill(0xee);
       buffer.set(bytes, start);
-      murmurHash64(new DataView(buffer.buffer), start, bytes.length, seed, hash);
+      murmurHash64(new DataView(buffer.buffer), start, bytes.length, seed, 0, hash);
       const [low, high] = [hash[0]! >>> 0, hash[1]! >>> 0];
       assert.equal((BigInt(high) << 32n) | BigInt(low), expected(bytes));
     }),

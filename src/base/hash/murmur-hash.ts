@@ -1,5 +1,5 @@
 /**
- * Computes MurmurHash64A of `length` bytes at `start`, as Redis does for HyperLogLogs, and writes it to
+ * Computes MurmurHash64A of `length` bytes at `start`, as Redis does for HyperLogLogs and Bloom filters, and writes it to
  * `hash`. Each 64-bit number is a pair of 32-bit words, low word first, because BigInt would be 50 times
  * slower.
  */
@@ -7,13 +7,15 @@ export function murmurHash64(
   bytes: DataView,
   start: number,
   length: number,
-  seed: number,
+  seedLow: number,
+  seedHigh: number,
   hash: Int32Array,
 ): void {
   hash[0] = length;
   hash[1] = 0;
   multiply(hash);
-  hash[0] = hash[0]! ^ seed;
+  hash[0] = hash[0]! ^ seedLow;
+  hash[1] = hash[1]! ^ seedHigh;
   let at = start;
   for (const whole = start + length - 7; at < whole; at += 8) {
     block[0] = bytes.getInt32(at, true);

@@ -10,6 +10,8 @@ export const commandLimits = {
   valueBytesMax: 67_108_864, // 64 MiB
   /** Maximum size to which a string can grow in chunks. These are the 2^32 bits that Redis allows. */
   stringBytesMax: 536_870_912, // 512 MiB
+  /** Maximum size of the bitmaps of a Bloom filter, which is that of a string. It holds 389 million items at an error rate of 1 %. */
+  filterBytesMax: 536_870_912, // 512 MiB
   /**
    * SETBIT, BITFIELD and SETRANGE convert a longer string to chunks. Copying this much for a rollback or a snapshot
    * takes a few microseconds. A change needs a new engine version.

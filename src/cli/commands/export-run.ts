@@ -46,7 +46,8 @@ export async function runExport(
     interruption.stop();
     await cluster.close();
   }
-  const { keys, since, needsJson, omitted } = exported!;
+  const { keys, since, needsJson, needsBloom, omitted } = exported!;
+  const modules = [needsJson && "the JSON module", needsBloom && "the module RedisBloom"].filter(Boolean);
   for (const what of omitted) await write(process.stderr, `not exported: ${visible(what)}\n`);
   const text = asJson
     ? JSON.stringify({
@@ -54,8 +55,9 @@ export async function runExport(
         keys,
         [`${server}Since`]: since,
         ...(needsJson && { needsJson }),
+        ...(needsBloom && { needsBloom }),
         ...(omitted.length > 0 && { omitted }),
       })
-    : `${file}: ${keys} keys, for ${server === "redis" ? "Redis" : "Valkey"} ${since} and later${needsJson ? ", with the JSON module" : ""}`;
+    : `${file}: ${keys} keys, for ${server === "redis" ? "Redis" : "Valkey"} ${since} and later${modules.length > 0 ? `, with ${modules.join(" and ")}` : ""}`;
   await write(process.stdout, `${text}\n`);
 }

@@ -7,6 +7,9 @@ import { bitRangeCommands } from "./bitmap/bit-ranges.ts";
 import { bitfieldCommands } from "./bitmap/bitfield.ts";
 import { bitopCommands } from "./bitmap/bitop.ts";
 import { bitCommands } from "./bitmap/bits.ts";
+import { bloomAddCommands } from "./bloom/add.ts";
+import { bloomChunkCommands } from "./bloom/chunks.ts";
+import { bloomReadCommands } from "./bloom/read.ts";
 import { conditionCommands } from "./coordination/conditions.ts";
 import { leaseCommands } from "./coordination/leases.ts";
 import { lockCommands } from "./coordination/locks.ts";
@@ -152,6 +155,9 @@ const engineCommands: EngineCommands = {
   ...streamInfoCommands,
   ...jsonCommands,
   ...searchCommands,
+  ...bloomAddCommands,
+  ...bloomReadCommands,
+  ...bloomChunkCommands,
   ...indexDefinitionCommands,
   ...rangeCommands,
   ...leaseCommands,

@@ -4,12 +4,16 @@ import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { numberedArguments } from "../../protocol/commands/families/session.ts";
 import { keyPositions, keySpecsOf, parseKeyCount } from "../../protocol/commands/keys.ts";
+import { totalOf } from "../../rdb/bloom/header.ts";
 import { signatureOf } from "../state/scripts/script-growth.ts";
 import type { State } from "../state/state.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
 import { recordLength } from "../storage/memory/record.ts";
 import { isChunked, kindOf, kinds, stringLength } from "../storage/trees/head.ts";
 import { Span } from "../storage/trees/item.ts";
+import { Filter } from "../structures/bloom/filter.ts";
+import { requestOf } from "../structures/bloom/request.ts";
+import { newHeader } from "../structures/bloom/sizing.ts";
 import { pendingEntryBytes, undeliveredAt } from "../structures/streams/size.ts";
 import { chunkNodeBytes } from "../structures/strings/string-reader.ts";
 import { storedBytesAt } from "../types/size.ts";
@@ -37,6 +41,8 @@ export class Growth {
   #hasGroupChanges = false;
   /** The memory that pending XREADGROUP commands add to streams. */
   #deliveredBytes = 0;
+  /** An upper bound for the items that pending writes add to Bloom filters. */
+  #filterItems = 0;
   /**
    * The bytes that pending writes may bring to a key from other keys, by hash of the key. They are `unknown` for
    * the keys of a script. A script can also write keys that it does not declare, so the keys of each later command
@@ -83,6 +89,7 @@ export class Growth {
     this.#longestBytes = 0;
     this.#hasMoves = false;
     this.#deliveredBytes = 0;
+    this.#filterItems = 0;
     for (const hash of this.#inboundHashes) this.#inboundBytes[hash] = 0;
     this.#inboundHashes.length = 0;
     this.#hasScripts = false;
@@ -159,6 +166,8 @@ export class Growth {
         return this.#ofResult(command, args, keyspace, resultFactor);
       case "documents":
         return this.#ofDocuments(command, args, keyspace);
+      case "filter":
+        return this.#creates(this.#ofFilter(command, args, keyspace));
     }
   }
 
@@ -198,6 +207,19 @@ export class Growth {
       } else if (handle !== 0 && size + added > arena.capacityOf(handle)) bytes += size / 4;
     }
     return bytes;
+  }
+
+  /** Estimates the first layers of a Bloom filter, or its next one if the pending items may fill it. */
+  #ofFilter(command: Command, args: Arguments, keyspace: Keyspace): number {
+    const handle = keyspace.peek(args.bytes, args.start[1]!, args.end[1]!);
+    this.#filterItems += args.count - 2;
+    if (command.name === "bf.loadchunk") return args.integer(2) === 1 ? unknown : 0;
+    if (handle !== 0 && kindOf(keyspace.arena, handle) === kinds.bloom) {
+      filter.open(keyspace, handle);
+      return filter.room < this.#filterItems && filter.isScaling ? filter.nextLayerBytesMax : 0;
+    }
+    const request = requestOf(command, args);
+    return typeof request === "string" ? 0 : totalOf(newHeader(request)?.layers ?? [], "bytes");
   }
 
   /** Estimates what BITOP NOT stores for the gaps of a chunked string. */
@@ -328,6 +350,7 @@ const hashBits = 16;
 /** The size of an index relative to a text of words that it does not have yet. */
 const indexFactor = 16;
 const indexedKey = new Span();
+const filter = new Filter();
 const unknown: number = Number.POSITIVE_INFINITY;
 /** LZF expands a payload up to 88 times, and its elements take more space in a tree than in a listpack. */
 const restoreFactor = 128;

@@ -97,6 +97,16 @@ const samples: Readonly<Record<Kind, Samples>> = {
     read: ["JSON.GET"],
     change: ["JSON.NUMINCRBY", "$.n", 1],
   },
+  [kinds.bloom]: {
+    name: "MBbloom--",
+    values: {
+      small: ["raw", ["BF.ADD", "a"]],
+      layered: ["raw", ["BF.MADD", ...many]],
+      large: ["raw", ["BF.INSERT", "CAPACITY", 1_000_000, "ITEMS", ...many]],
+    },
+    read: ["BF.SCANDUMP", 0],
+    change: ["BF.ADD", "x"],
+  },
 };
 
 function at(key: string, [name, ...rest]: Call): Word[] {

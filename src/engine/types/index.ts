@@ -1,5 +1,6 @@
 import type { Arena } from "../storage/memory/arena.ts";
 import { type Kind, kindAt, kindOf, kinds, savedTreeBytes, treeBit } from "../storage/trees/head.ts";
+import { bloomType } from "./bloom.ts";
 import { hashType, listType, setType, sortedSetType } from "./collections.ts";
 import { jsonType } from "./json.ts";
 import { streamType } from "./stream.ts";
@@ -16,6 +17,7 @@ export const typesByKind: Readonly<Record<Kind, ValueType>> = {
   [kinds.stream]: streamType,
   [kinds.chunked]: chunkedStringType,
   [kinds.json]: jsonType,
+  [kinds.bloom]: bloomType,
 };
 
 /** Returns the definition of the value in a record. */

@@ -114,6 +114,9 @@ export class Replay {
     const execute = this.#store.execute.bind(this.#store, db);
     if (this.#isFromValkey && name.startsWith("JSON."))
       return replayValkeyJson(name, words, execute, (reason, key) => this.#report.add(reason, db, key));
+    // The filters in the preamble are reported as not copied, so later commands must not create incomplete ones.
+    if (this.#isFromValkey && name.startsWith("BF."))
+      return new ReplyError("the Bloom filters of Valkey use another hash");
     return name === "XADD" || name === "XTRIM" ? replayStreamCommand(words, execute) : execute(words);
   }
 

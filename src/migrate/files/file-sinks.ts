@@ -36,6 +36,7 @@ export class FileCheck implements FileSink {
     return noStreamSink;
   }
   document(): void {}
+  filter(): void {}
   unknown(): void {}
   aux(): void {}
   library(): void {}

@@ -1,3 +1,4 @@
+import type { BloomFilter } from "../../rdb/bloom/filter.ts";
 import type { StreamSink, StreamState, ValueKind, ValueSink } from "../../rdb/value.ts";
 import { StreamWriter } from "../../rdb/write-stream.ts";
 import type { ValueWriter } from "../../rdb/write-value.ts";
@@ -17,8 +18,8 @@ export class SpooledValue implements ValueSink {
   #hasDeadlines = false;
   #count = 0;
   #stream: StreamWriter | undefined;
-  /** The text of a document, which is read in one reply and therefore not spooled. */
-  #document: Buffer | undefined;
+  /** Writes a document or a Bloom filter. These arrive in one call, and are therefore not spooled. */
+  #writeWhole: ((writer: ValueWriter) => void) | undefined;
 
   /** `adaptStream` converts the metadata and groups of a stream before they are encoded. */
   constructor(spool: Spool, adaptStream = (state: StreamState): StreamState => state) {
@@ -59,7 +60,12 @@ export class SpooledValue implements ValueSink {
   }
 
   document(text: Buffer, from: number, to: number): void {
-    this.#document = Buffer.from(text.subarray(from, to));
+    const copy = Buffer.from(text.subarray(from, to));
+    this.#writeWhole = (writer) => writer.document(copy, 0, copy.length);
+  }
+
+  filter(filter: BloomFilter): void {
+    this.#writeWhole = (writer) => writer.filter(filter);
   }
 
   unknown(what: string): void {
@@ -67,7 +73,7 @@ export class SpooledValue implements ValueSink {
   }
 
   get isEmpty(): boolean {
-    return this.#count === 0 && this.#stream === undefined && this.#document === undefined;
+    return this.#count === 0 && this.#stream === undefined && this.#writeWhole === undefined;
   }
 
   /** Writes the elements received since the last call to the temporary file. */
@@ -83,8 +89,8 @@ export class SpooledValue implements ValueSink {
    */
   replay(writer: ValueWriter, settle: () => Promise<void>): Promise<void> {
     if (this.#stream !== undefined) return this.#replayStream(this.#stream, writer, settle);
-    if (this.#document === undefined) return this.replayElements(writer, settle);
-    writer.document(this.#document, 0, this.#document.length);
+    if (this.#writeWhole === undefined) return this.replayElements(writer, settle);
+    this.#writeWhole(writer);
     return settle();
   }
 

@@ -2,8 +2,10 @@ import { KvorumError } from "../../base/errors.ts";
 import { writeTo } from "../../log/file-helpers.ts";
 import type { DiskFile } from "../../platform/disk/disk.ts";
 import { ReplyError } from "../../protocol/reply.ts";
-import { decodeDump } from "../../rdb/dump.ts";
+import { filterType } from "../../rdb/bloom/filter.ts";
+import { decodeDump, isFilterDump } from "../../rdb/dump.ts";
 import { omittedField, omittedIndexes } from "../../rdb/file.ts";
+import { documentType } from "../../rdb/module.ts";
 import { type StreamState, valueTypes } from "../../rdb/value.ts";
 import { type RdbVersion, redis7Version, valkeyVersion } from "../../rdb/version.ts";
 import { RdbWriter } from "../../rdb/write-file.ts";
@@ -12,7 +14,7 @@ import { type DumpedKey, findKeys, isAbsent, problemOf } from "../compare.ts";
 import { indexNamesOf } from "../indexes/transfer.ts";
 import { groupsOf } from "../key-pages.ts";
 import { librariesOf } from "../libraries.ts";
-import { readValue } from "../read-value.ts";
+import { isModuleDump, readValue } from "../read-value.ts";
 import { SourceLeases } from "../redis/leased-keys.ts";
 import { formatKeyCount } from "../report.ts";
 import { Spool } from "../spool.ts";
@@ -33,6 +35,8 @@ export interface Exported {
   readonly since: string;
   /** Whether the file has JSON documents, which the server loads only with its JSON module. */
   readonly needsJson: boolean;
+  /** Whether it has Bloom filters, which need the module RedisBloom. */
+  readonly needsBloom: boolean;
   /** Descriptions of the cluster data that an RDB file cannot hold. */
   readonly omitted: readonly string[];
 }
@@ -78,7 +82,13 @@ export async function writeRdb(
   if (file.streamsWithoutIds > 0)
     omitted.push(`the idempotent IDs (XADD IDMP) of ${formatKeyCount(file.streamsWithoutIds)}`);
   const since = oldestRelease(server, version, writer.types);
-  return { keys: file.keys, since, needsJson: writer.types.has(valueTypes.module), omitted };
+  return {
+    keys: file.keys,
+    since,
+    needsJson: file.modules.has(documentType),
+    needsBloom: file.modules.has(filterType),
+    omitted,
+  };
 }
 
 /** Returns the oldest RDB version that can hold the data. */
@@ -89,12 +99,12 @@ function versionFor(server: ServerKind, hasFieldTtls: boolean, hasLibraries: boo
 
 /** Returns the oldest release that loads a file with this RDB version and these value types. */
 function oldestRelease(server: ServerKind, version: RdbVersion, types: ReadonlySet<number>): string {
-  const hasDocuments = types.has(valueTypes.module);
-  if (server === "valkey") return version === valkeyVersion ? "9.0" : hasDocuments ? "8.0" : "7.2";
+  const hasModules = types.has(valueTypes.module);
+  if (server === "valkey") return version === valkeyVersion ? "9.0" : hasModules ? "8.0" : "7.2";
   if (types.has(valueTypes.stream5)) return "8.8";
   if (version === redis7Version) return "7.4";
   if (version === 10 || types.has(valueTypes.stream2)) return "7.0";
-  return hasDocuments ? "6.0" : "5.0";
+  return hasModules ? "6.0" : "5.0";
 }
 
 /** Describes the cluster's leases and users, which an RDB file cannot store. */
@@ -161,6 +171,8 @@ class FileOfKeys {
   hasAssignedReleased = false;
   /** The number of streams whose idempotent IDs are omitted, because they are too large for DUMP or the file is for Valkey. */
   streamsWithoutIds = 0;
+  /** The module types of the values. */
+  readonly modules = new Set<string>();
   readonly #server: ServerKind;
   readonly #out: DiskFile;
   readonly #writer: RdbWriter;
@@ -177,6 +189,9 @@ class FileOfKeys {
     if (isAbsent(found)) return;
     const { dump } = found;
     const deadline = Math.max(0, found.deadline);
+    if (!Buffer.isBuffer(dump)) this.#noteType(key, String(await ask(["TYPE", key])));
+    else if (isModuleDump(dump))
+      this.#noteType(key, isFilterDump(dump, 0, dump.length) ? filterType : documentType);
     if (Buffer.isBuffer(dump)) {
       const value = this.#writer.key(db, deadline, key, 0, key.length);
       value.adaptStream = this.#adaptStream;
@@ -194,6 +209,15 @@ class FileOfKeys {
     } finally {
       await spool.remove();
     }
+  }
+
+  #noteType(key: Buffer, type: string): void {
+    if (type === filterType && this.#server === "valkey")
+      throw new KvorumError(
+        "ERR",
+        `${String(key)} is a Bloom filter, which Valkey cannot load: delete it, or export for Redis`,
+      );
+    if (type === filterType || type === documentType) this.modules.add(type);
   }
 
   /**

@@ -1,6 +1,6 @@
 import { systemClock } from "../../platform/clock.ts";
 import { ReplyError } from "../../protocol/reply.ts";
-import { dialectOfDump, isRecentDump, isStreamDump } from "../../rdb/dump.ts";
+import { dialectOfDump, isFilterDump, isRecentDump, isStreamDump } from "../../rdb/dump.ts";
 import type { Databases, SendCommand } from "../cluster-keys.ts";
 import { type DumpedKey, differenceOf, findKeys, isAbsent, onlyThere, problemOf } from "../compare.ts";
 import { mirroredDatabases, refusalToEmpty, requireDatabase, totalOf } from "../databases.ts";
@@ -274,7 +274,8 @@ export class KeyTransfer {
   async #write(db: number, key: Buffer, { dump, deadline }: DumpedKey, source: SendCommand): Promise<string> {
     const ask = this.#askCluster(db);
     const { rdbVersion } = this.#parts.cluster;
-    if (Buffer.isBuffer(dump) && !mayLoseData(dump)) {
+    // `KeyWriter` first checks that the cluster has Bloom filters, because a refusal during an upgrade would end the import.
+    if (Buffer.isBuffer(dump) && !mayLoseData(dump) && !isFilterDump(dump, 0, dump.length)) {
       const payload = deadline < 0 ? [0, dump] : [deadline, dump, "ABSTTL"];
       const reply = await ask(["RESTORE", key, ...payload, "REPLACE"]);
       if (!(reply instanceof ReplyError)) return "";

@@ -239,7 +239,7 @@ const example = "the source is not a valid Redis URL: expected redis://[USER:PAS
 const fatalErrors = /^(?:NO(?!GROUP)[A-Z]+|LOADING|BUSY|MASTERDOWN|CLUSTERDOWN|ERR unknown command)/;
 /**
  * Commands that are allowed to fail. Without MEMORY, sizes are guessed; without HPEXPIRETIME, hash fields get
- * no TTL.
+ * no TTL; without BF.SCANDUMP, a large Bloom filter is reported.
  */
-const optionalCommands: ReadonlySet<string> = new Set(["MEMORY", "HPEXPIRETIME"]);
+const optionalCommands: ReadonlySet<string> = new Set(["MEMORY", "HPEXPIRETIME", "BF.SCANDUMP"]);
 const writeCounters = /^rdb_(?:changes_since_last_save|last_save_time|bgsave_in_progress):.*$/gm;

@@ -19,14 +19,14 @@ const absentCommands: ReadonlySet<string> = new Set([
     syncslots`).map((name) => `cluster|${name}`),
 ]);
 
-/** The ACL categories of Redis 8's modules, except JSON and search, and of its array type. */
+/** The ACL categories of Redis 8's modules, except JSON, search and Bloom filters, and of its array type. */
 const absentCategories: ReadonlySet<string> = new Set(
-  words("@array @bloom @cms @cuckoo @tdigest @timeseries @topk"),
+  words("@array @cms @cuckoo @tdigest @timeseries @topk"),
 );
 
 /**
  * Whether Redis or Valkey has a command or ACL category of this name, which kvorum lacks. The name is written as
- * in an ACL rule, in lower case: "replicaof", "cluster|meet", "@bloom". Every name with a dot counts, because
+ * in an ACL rule, in lower case: "replicaof", "cluster|meet", "@cuckoo". Every name with a dot counts, because
  * it may be that of a module's command.
  */
 export function isAbsentName(name: string): boolean {
@@ -36,7 +36,6 @@ export function isAbsentName(name: string): boolean {
 /** The features of Redis 8 that kvorum does not include, by command name or by the prefix of their commands. */
 const absentFeatures: ReadonlyMap<string, string> = new Map([
   ["ts.", "time series"],
-  ["bf.", "Bloom filters"],
   ["cf.", "cuckoo filters"],
   ["cms.", "count-min sketches"],
   ["topk.", "Top-K"],

@@ -34,18 +34,24 @@ const rules: readonly Rule[] = [
   ["admin", isAdmin],
   ["fast", (c) => c.flags.includes("fast")],
   // Redis gives the commands of modules neither category.
-  ["slow", (c) => !c.flags.includes("fast") && c.group !== "json" && c.group !== "search"],
+  ["slow", (c) => !c.flags.includes("fast") && !isOfModule(c)],
   ["blocking", (c) => c.flags.includes("blocking")],
   ["dangerous", (c) => isAdmin(c) || isDeclared(c, "dangerous")],
   ["connection", isOfConnection],
   ["transaction", (c) => c.group === "transactions"],
   ["scripting", (c) => c.group === "scripting" && !isContainer(c)],
   ["json", (c) => c.group === "json"],
+  ["bloom", (c) => c.group === "bf"],
   ["search", (c) => c.group === "search"],
 ];
 
 /** All ACL categories. */
 export const categories: readonly string[] = rules.map(([category]) => category);
+
+/** Whether Redis implements a command in a module. */
+export function isOfModule({ group }: Command): boolean {
+  return group === "json" || group === "bf" || group === "search";
+}
 
 function isDeclared({ categories }: Command, category: AclCategory): boolean {
   return categories?.includes(category) === true;

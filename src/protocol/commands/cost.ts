@@ -61,6 +61,8 @@ export type GrowthClass =
   | "denseSketch"
   /** Adds to every value that a JSON path selects. */
   | "documents"
+  /** Creates a Bloom filter, or may add layers to one. */
+  | "filter"
   /** Replaces functions, whose earlier growth then predicts nothing. */
   | "library"
   /** Changes what later commands refer to, so that they have no estimate. */

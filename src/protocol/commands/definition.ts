@@ -257,6 +257,7 @@ export type CommandGroup =
   | "geo"
   | "stream"
   | "json"
+  | "bf"
   | "search"
   | "generic"
   | "transactions"

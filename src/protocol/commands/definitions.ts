@@ -17,6 +17,7 @@ import { serverDefinitions } from "./families/server.ts";
 import { sessionDefinitions } from "./families/session.ts";
 import { transactionsDefinitions } from "./families/transactions.ts";
 import { bitmapDefinitions } from "./families/types/bitmap.ts";
+import { bloomDefinitions } from "./families/types/bloom.ts";
 import { geoDefinitions } from "./families/types/geo.ts";
 import { hashDefinitions } from "./families/types/hash.ts";
 import { hyperloglogDefinitions } from "./families/types/hyperloglog.ts";
@@ -39,6 +40,7 @@ export const commandDefinitions: readonly CommandDefinition[] = [
   ...geoDefinitions,
   ...streamDefinitions,
   ...jsonDefinitions,
+  ...bloomDefinitions,
   ...searchDefinitions,
   ...genericDefinitions,
   ...orderedDefinitions,

@@ -10,7 +10,7 @@ import type { WriteQueue } from "./write-queue.ts";
 /**
  * Must be called directly before a write is queued. If it runs a script, puts the script's memory limits into the
  * same log entry: the pages that `Executor.hasRoomFor` has assumed while page numbers are scarce, and the growth
- * that maxmemory allows. A write that copies stored data, or XREADGROUP without COUNT, gets only the growth limit.
+ * that maxmemory allows. A write that copies stored data or may grow a Bloom filter, or XREADGROUP without COUNT, gets only the growth limit.
  * A queue that has no capacity for a limit has none for the write either.
  */
 export function limitScripts(
@@ -34,7 +34,7 @@ export function limitScripts(
       dependsOnData ||=
         each.growth === "deliveries"
           ? scriptMemory?.limitsDeliveries === true && deliveryOptionsOf(eachArgs).count === 0
-          : copiesData(each);
+          : copiesData(each) || each.growth === "filter";
       hasScript ||= executor.table.commandsById[each.id]?.allocates === "script";
     });
   if (!hasScript && !dependsOnData) return;

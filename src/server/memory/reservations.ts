@@ -83,9 +83,11 @@ export class Reservations implements ScriptMemory {
     const unlimited = Number.POSITIVE_INFINITY;
     if (maxmemoryBytes === 0) return [unlimited, unlimited];
     const freeBytes = this.availableBytes();
-    // A cache is always full, and evicts keys after the scripts have run.
-    if (evictor.isOn || evictor.awaitsLeader)
-      return [unlimited, Math.max(freeBytes, 0) + cacheScriptMarginBytes(maxmemoryBytes)];
+    // A cache is always full, and evicts keys after the scripts have run. It can make room for anything up to its size.
+    if (evictor.isOn || evictor.awaitsLeader) {
+      const hardBytes = Math.max(freeBytes, 0) + cacheScriptMarginBytes(maxmemoryBytes);
+      return [Math.max(hardBytes, maxmemoryBytes), hardBytes];
+    }
     const softBytes = Math.max(freeBytes, 0) + maxmemoryBytes * limits.pendingWritesShare;
     return [softBytes, hasDefaultLimit ? freeBytes + this.#parts.budget.drainMarginBytes : unlimited];
   }

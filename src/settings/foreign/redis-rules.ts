@@ -43,12 +43,16 @@ export const redisRules: Rules = [
   ],
   [
     "loadmodule",
-    (value) =>
-      /(?:rejson|libjson)\.(?:so|dylib)\b/.test(value)
-        ? unneeded("the JSON commands are built in")
-        : /(?:redisearch|libsearch)\.(?:so|dylib)\b/.test(value)
-          ? unapplied("the main search commands are built in, but others such as FT.AGGREGATE are unknown")
-          : unapplied("kvorum cannot load modules, so the commands of this one are unknown to it"),
+    (value) => {
+      if (/(?:rejson|libjson)\.(?:so|dylib)\b/.test(value)) return unneeded("the JSON commands are built in");
+      if (/(?:redisearch|libsearch)\.(?:so|dylib)\b/.test(value))
+        return unapplied(
+          "the main search commands are built in, but others such as FT.AGGREGATE are unknown",
+        );
+      if (/redisbloom\.(?:so|dylib)\b/.test(value))
+        return unapplied("Bloom filters are built in, but the other probabilistic types are unknown");
+      return unapplied("kvorum cannot load modules, so the commands of this one are unknown to it");
+    },
   ],
   ["enable-module-command search-* ts-* bf-* cf-* vset-* *[.]*", unneeded("kvorum cannot load modules")],
   ["tls-ca-cert-dir", refused("concatenate the certificates into one file, and set tls-ca-cert-file")],

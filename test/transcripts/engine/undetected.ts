@@ -1,6 +1,7 @@
 const onlySlices = "It decides when a long command yields, and is not added to any step count.";
 const onlyProposals = "It decides what a member proposes or accepts, not how an entry is applied.";
 const onlyIndexing = "It paces the work on the content of a search index, which is not replicated.";
+const unreleased = "Only engine version 12 uses it, which has no transcript yet.";
 const needsGrowthLimit = "It has no effect without KVORUM SCRIPTGROWTH, which version 8 lacks.";
 
 /** The weights and replay rules whose mutation changes no transcript, with their released values and the reason. */
@@ -8,6 +9,9 @@ export const undetected: Readonly<Record<string, string>> = {
   "engine/costs.ts: stepsPerShortElement = 400": onlySlices,
   "engine/costs.ts: stepsPerRevokedKey = 8000": onlySlices,
   "engine/costs.ts: stepsPerLegacyOperation = 20000": onlyProposals,
+  "engine/costs.ts: stepsPerFilterItem = 400": unreleased,
+  "engine/costs.ts: stepsPerProbe = 20": unreleased,
+  "engine/costs.ts: stepsPerBuiltLayer = 15000": unreleased,
   "engine/commands/stream/streams.ts: x.work += workMaxOf(x) / 2 = 2":
     "It is charged only outside transactions, where a trim does not count toward interrupting a log entry.",
   "engine/etcd/range-reader.ts: stepsPerKeyRead = 2": onlySlices,

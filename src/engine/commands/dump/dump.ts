@@ -33,11 +33,19 @@ import {
   isDumpedByElement,
   openDumped,
   tooLarge,
-  writeContiguous,
+  writeByType,
   writeLongString,
 } from "./dumped-value.ts";
 import { GatheredValue } from "./gathered-value.ts";
-import { isModulePayloadAt, isTooRecent, modulePayloadAt, recentPayloadAt } from "./recent-payloads.ts";
+import {
+  filterPayloadAt,
+  isFilterPayloadAt,
+  isModulePayloadAt,
+  isTooRecent,
+  modulePayloadAt,
+  recentPayloadAt,
+} from "./recent-payloads.ts";
+import { filterAt, putFilter } from "./restored-filter.ts";
 import { documentAt, RestoredValue, ValueCheck } from "./restored-value.ts";
 
 /** Commands that serialize and deserialize values in the RDB format of Redis. */
@@ -46,11 +54,17 @@ export const dumpCommands: EngineCommands = {
   restore: {
     run: restore,
     since: 4,
-    newArguments: [recentPayloadAt(3), modulePayloadAt(3)],
+    newArguments: [recentPayloadAt(3), modulePayloadAt(3), filterPayloadAt(3)],
     allocates: "result",
     event: ["generic", "restore"],
   },
-  "restore-asking": { run: restore, since: 9, allocates: "result", event: ["generic", "restore"] },
+  "restore-asking": {
+    run: restore,
+    since: 9,
+    newArguments: filterPayloadAt(3),
+    allocates: "result",
+    event: ["generic", "restore"],
+  },
   xrestore: {
     run: xrestore,
     since: 7,
@@ -82,7 +96,7 @@ function dump(x: Execution): void {
   else if (kind === kinds.chunked && stringLength(arena, handle) > limits.rdbPackedBytesMax)
     dumpWith(x, writeLongString);
   else if (isDumpedByElement(kind)) dumpElements(x, handle);
-  else dumpWith(x, writeContiguous);
+  else dumpWith(x, writeByType);
 }
 
 function dumpElements(x: Execution, handle: number): void {
@@ -156,6 +170,10 @@ function restore(x: Execution): void {
       putDecoded(x, old, deadline, () => putStream(x, value, deadline));
       return;
     }
+    if (x.state.rules.bloomFilters && isFilterPayloadAt(args, 3)) {
+      restoreFilter(x, old, deadline);
+      return;
+    }
     if (x.state.rules.jsonDocuments && isModulePayloadAt(args, 3)) {
       const document = documentAt(x, 3);
       putDecoded(x, old, deadline, () => putDocument(x, 1, document, deadline));
@@ -177,6 +195,17 @@ function putDecoded(x: Execution, old: number, deadline: number, put: () => void
   else if (old !== 0) removeRecord(x, old);
   if (x.changed) recordRestore(x);
   x.out.ok();
+}
+
+function restoreFilter(x: Execution, old: number, deadline: number): void {
+  const filter = filterAt(x, 3);
+  const given = { ...options };
+  if (deadline !== 0 && hasPassed(x, deadline)) putDecoded(x, old, deadline, () => {});
+  else
+    putFilter(x, filter, deadline, (own) => {
+      recordRestore(own, given);
+      own.out.ok();
+    });
 }
 
 /** XRESTORE key payload: appends one more part of a stream that is too large for a single RESTORE. */

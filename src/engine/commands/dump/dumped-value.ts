@@ -20,6 +20,7 @@ import { MemberSet } from "../../structures/collections/member-set.ts";
 import { SortedSet } from "../../structures/collections/sorted-set.ts";
 import { openString } from "../../structures/strings/string-reader.ts";
 import { textFormatOf, valueTypeOf } from "../../types/index.ts";
+import { treeBytesOf } from "../../types/size.ts";
 import { encodedBytesOf, writeChunked } from "../../types/string-encoder.ts";
 import { peekKey } from "../shared/peek.ts";
 
@@ -73,20 +74,22 @@ export function writeLongString(x: Execution, out: Output): RdbVersion {
 }
 
 /**
- * Encodes the contiguous value at the first key with the encoder of its type, and returns the RDB version. Throws
+ * Encodes the value at the first key with the encoder of its type, and returns the RDB version. Throws
  * KvorumError if it is too large.
  */
-export function writeContiguous(x: Execution, out: Output): RdbVersion {
+export function writeByType(x: Execution, out: Output): RdbVersion {
   const { keyspace } = x;
   const { arena } = keyspace;
   const handle = peekKey(x, 1);
   const size = new DumpSize();
   const format = textFormatOf(kindOf(arena, handle));
   let counted =
-    format?.length(bytesOf(arena, handle), valueStart(arena, handle)) ?? valueLength(arena, handle);
+    format?.length(bytesOf(arena, handle), valueStart(arena, handle)) ??
+    valueLength(arena, handle) + treeBytesOf(keyspace, handle);
   x.work += counted * (format?.stepsPerByte ?? 0);
   size.begins(x);
   size.add(counted);
+  out.reserve(counted + framingBytesMax);
   const value = valueTypeOf(arena, handle).openRdb(keyspace, handle, x.state.wallAheadMs);
   // The encoding may be longer than the stored value.
   for (const _ of value.write(new ValueWriter(out, value.version))) {
@@ -96,7 +99,7 @@ export function writeContiguous(x: Execution, out: Output): RdbVersion {
   return value.version;
 }
 
-/** Enough for the type, the lengths and the footer of a string's payload. */
+/** Enough for the type, the lengths and the footer of a payload. */
 const framingBytesMax = 64;
 
 /** Passes the elements of a collection to `sink`. Throws KvorumError if it is too large. */

@@ -1,5 +1,5 @@
 import type { Arguments } from "../../../protocol/arguments.ts";
-import { isRecentDump } from "../../../rdb/dump.ts";
+import { isFilterDump, isRecentDump } from "../../../rdb/dump.ts";
 import { valueTypes } from "../../../rdb/value.ts";
 import type { NewArguments } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
@@ -16,6 +16,15 @@ export function recentPayloadAt(index: number): NewArguments {
 /** Like `recentPayloadAt`, for the value of a module. Engine version 9 restores JSON documents. */
 export function modulePayloadAt(index: number): NewArguments {
   return { since: introducedIn.jsonDocuments, areIn: (args) => isModulePayloadAt(args, index) };
+}
+
+/** Like `recentPayloadAt`, for a Bloom filter. */
+export function filterPayloadAt(index: number): NewArguments {
+  return { since: introducedIn.bloomFilters, areIn: (args) => isFilterPayloadAt(args, index) };
+}
+
+export function isFilterPayloadAt({ bytes, start, end, count }: Arguments, index: number): boolean {
+  return index < count && isFilterDump(bytes, start[index]!, end[index]!);
 }
 
 /** Whether the payload in argument `index` begins like the value of a module. */

@@ -5,7 +5,14 @@ import { viewOf } from "../../../base/words.ts";
 import { refuseChunk } from "../../state/chunk-fault.ts";
 import type { State } from "../../state/state.ts";
 import { bytesOf, collectionFlag, keyStart, valueLength, valueStart } from "../../storage/memory/record.ts";
-import { countOf, isTree, kindOf, mayHaveFieldTtls, treeBit, treeShapes } from "../../storage/trees/head.ts";
+import {
+  countOf,
+  isTree,
+  layoutOf,
+  mayHaveFieldTtls,
+  treeBit,
+  treeShapes,
+} from "../../storage/trees/head.ts";
 import { Pack } from "../../storage/trees/pack.ts";
 import { restoreTree } from "../../structures/collections/load.ts";
 import { TreeEditor } from "../../structures/collections/tree-editor.ts";
@@ -116,7 +123,7 @@ function splice(state: State, body: Buffer): void {
   const keyTo = spliceHeaderBytes + readU32(body, 12);
   const handle = beginTreeChange(state, body.subarray(spliceHeaderBytes, keyTo));
   const items = new Pack();
-  items.open(body, viewOf(body), keyTo, body.length, 0, treeShapes[kindOf(keyspace.arena, handle)]!);
+  items.open(body, viewOf(body), keyTo, body.length, 0, treeShapes[layoutOf(keyspace.arena, handle)]!);
   if (countOf(keyspace.arena, handle) !== size || rank + removed > size || !items.countItems())
     refuseChunk(0, "a change to another version of a collection");
   const editor = new TreeEditor(keyspace, handle);

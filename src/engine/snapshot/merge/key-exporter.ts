@@ -4,8 +4,8 @@ import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { bytesOf, deadlineOf, keyStart, valueStart, viewOfPage } from "../../storage/memory/record.ts";
 import {
   isTree,
-  kindOf,
   kinds,
+  layoutOf,
   mayHaveFieldTtls,
   openTree,
   smallHeadBytes,
@@ -98,7 +98,7 @@ export class KeyExporter {
     this.#hold = nodes.beginRead(revision);
     const tree = new Tree();
     openTree(tree, nodes, viewOfPage(arena, handle), valueStart(arena, handle));
-    const shape = treeShapes[kindOf(arena, handle)]!;
+    const shape = treeShapes[layoutOf(arena, handle)]!;
     const name = key.toString("latin1");
     const [before, leaves] = [this.#written.get(name), leavesOf(tree, revision)];
     const diff = before && diffLeaves(nodes, before, leaves);

@@ -12,7 +12,7 @@ import {
   versionOf,
   viewOfPage,
 } from "../../storage/memory/record.ts";
-import { type Kind, kindOf, kinds, stringLength } from "../../storage/trees/head.ts";
+import { formOfKind, type Kind, kindOf, kindOfForm, kinds, stringLength } from "../../storage/trees/head.ts";
 import type { Span } from "../../storage/trees/item.ts";
 import { isKind, textFormatOf, typesByKind } from "../../types/index.ts";
 import type { LeaseId } from "../leases.ts";
@@ -134,14 +134,6 @@ export class KeyVersion {
     const format = isPlain ? undefined : textFormatOf(this.kind);
     this.value.set(bytes, from, to, view, format);
   }
-}
-
-function formOfKind(kind: Kind): number {
-  return (kind & 7) | ((kind >>> 3) << 6);
-}
-
-function kindOfForm(form: number): number {
-  return (form & 7) | ((form >>> 6) << 3);
 }
 
 const leaseBit = 8;

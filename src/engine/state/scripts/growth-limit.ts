@@ -2,7 +2,7 @@ import { type Tables, tables } from "../tables/tables.ts";
 import { TextRows } from "../tables/text-rows.ts";
 
 /**
- * Enforces maxmemory for scripts, copies (COPY, SUNIONSTORE …) and XREADGROUP commands that are already in the log.
+ * Enforces maxmemory for scripts, copies (COPY, SUNIONSTORE …), Bloom filters and XREADGROUP commands that are already in the log.
  * Memory use differs between members, so all of them keep a running total of the bytes that these have added
  * (scripts/added-bytes.ts). A proposer adds its free memory to the total that it has applied, and logs the sum
  * as a limit. That covers the entries in flight of all members.
@@ -14,6 +14,8 @@ export class GrowthLimit {
   isOn = false;
   /** The net growth caused by copies in the current log entry, while `isOn`. */
   copiedBytes = 0;
+  /** Returns the bytes that `fits` allows without a logged limit. Only a store that has no log may set it. */
+  localRoom: () => number = () => Number.POSITIVE_INFINITY;
   #uncommittedBytes = 0;
   #softBytes = 0;
   #hardBytes = 0;
@@ -37,6 +39,12 @@ export class GrowthLimit {
   /** Whether the soft limit is exceeded, so that scripts run as they do above maxmemory. */
   get isFull(): boolean {
     return this.totalBytes > this.#softBytes;
+  }
+
+  /** Whether a command that knows its growth in advance stays within the soft limit. */
+  fits(bytes: number): boolean {
+    if (!this.isOn) return bytes <= this.localRoom();
+    return !this.isExhausted && this.totalBytes + this.#uncommittedBytes + bytes <= this.#softBytes;
   }
 
   /** Counts the net growth of a script or XREADGROUP. Returns false if a script must be rolled back because of the hard limit. */

@@ -1,7 +1,7 @@
 import { Glob } from "../../../base/glob.ts";
 import { copyToKeep } from "../../../base/memory/allocations.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
-import { categories, categoriesOf } from "../../../protocol/commands/categories.ts";
+import { categories, categoriesOf, isOfModule } from "../../../protocol/commands/categories.ts";
 import type { Command, KeyUse } from "../../../protocol/commands/definition.ts";
 import { hasClaimOption, keyPositions, keySpecsOf } from "../../../protocol/commands/keys.ts";
 import { commandNamed, commands } from "../../../protocol/commands/table.ts";
@@ -25,8 +25,8 @@ const transferCommands: readonly string[] =
   "migrate psync replconf replicaof restore-asking slaveof sync".split(" ");
 
 /** Rules that deny these commands had no effect in earlier releases, so they must not take away the root role. */
-function isOptionalForRoot({ fullName, group }: Command): boolean {
-  return group === "json" || group === "search" || transferCommands.includes(fullName);
+function isOptionalForRoot(command: Command): boolean {
+  return isOfModule(command) || transferCommands.includes(command.fullName);
 }
 
 interface Pattern {

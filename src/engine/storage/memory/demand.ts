@@ -88,6 +88,9 @@ export class Demand {
     } else if (allocates === "elements") {
       this.#elements += args.count;
       this.#elementBytes += bytes;
+    } else if (command.growth === "filter") {
+      // The layers that a write adds and those that it copies during a snapshot are together no larger than a filter.
+      this.#copies += pagesForResult;
     } else {
       // JSON.MSET has three arguments for each key. A document that shrinks may be copied twice.
       this.#copies +=

@@ -8,7 +8,8 @@ import type { Tree } from "./tree.ts";
 
 /**
  * The kinds of value, which ../../types defines. A contiguous string has no header. The header of any other value
- * stores 1 to 6 in the 3 bits of a tag, and 8 to 31 in a type byte after `typedTag`.
+ * stores 1 to 6 in the 3 bits of a tag. A contiguous value stores 8 to 31 in a type byte after `typedTag`. A tree stores
+ * them as `formOfKind` does, and has the layout of the kind in their lowest 3 bits (`layoutOf`).
  */
 export const kinds = {
   string: 0,
@@ -19,13 +20,14 @@ export const kinds = {
   stream: 5,
   chunked: 6,
   json: 8,
+  bloom: 14,
 } as const;
 export type Kind = (typeof kinds)[keyof typeof kinds];
 
 /**
  * The size of a small collection's header. The header layouts, by byte offset in the record's value:
  *
- *     all     0  u8   kind 3 bits | is a tree 1 bit | encoding 2 bits (for OBJECT ENCODING)
+ *     all     0  u8   kind 3 bits | is a tree 1 bit | encoding 2 bits (for OBJECT ENCODING) | upper 2 bits of the kind
  *
  *     small   1  u16  number of elements
  *             3  …    the elements, stored contiguously (pack.ts)
@@ -41,6 +43,7 @@ export type Kind = (typeof kinds)[keyof typeof kinds];
  * A stream is always a tree, even when empty. It counts rows instead of elements, and its metadata is stored
  * before the height (structures/streams/metadata.ts). A chunked string (structures/strings) is always a tree too,
  * and has its length there as a u32. Its first byte begins no number or HyperLogLog, so their parsers reject it.
+ * A Bloom filter (structures/bloom) has the same layout, with a length of 0.
  */
 export const smallHeadBytes = 3;
 export const treeBit = 8;
@@ -151,8 +154,9 @@ export function writeTrees(
 
 /** The number of header bytes that a snapshot stores for a large collection: those before the height. */
 export function savedTreeBytes(kind: number): number {
-  if (kind < kinds.stream) return 5;
-  return 5 + (kind === kinds.stream ? streamMetadataBytes : 4);
+  const layout = kind & 7;
+  if (layout < kinds.stream) return 5;
+  return 5 + (layout === kinds.stream ? streamMetadataBytes : 4);
 }
 
 /** The size of a stream's metadata in bytes. See structures/streams/metadata.ts. */
@@ -171,8 +175,22 @@ export function kindOf(arena: Arena, handle: number): Kind {
 
 /** Returns the kind in the header at `start`. */
 export function kindAt(bytes: Buffer, start: number): number {
-  const tag = bytes[start]! & 7;
-  return tag === typedTag ? bytes[start + 1]! : tag;
+  const form = bytes[start]!;
+  return (form & 7) === typedTag ? bytes[start + 1]! : kindOfForm(form);
+}
+
+/** Encodes a kind in the lowest 3 and the highest 2 bits of a byte. */
+export function formOfKind(kind: Kind): number {
+  return (kind & 7) | ((kind >>> 3) << 6);
+}
+
+export function kindOfForm(form: number): number {
+  return (form & 7) | ((form >>> 6) << 3);
+}
+
+/** Returns the kind whose header and shapes the trees of a record have. */
+export function layoutOf(arena: Arena, handle: number): Kind {
+  return (formOf(arena, handle) & 7) as Kind;
 }
 
 /** Returns the type that clients see: like `kindOf`, but `kinds.string` for every string. */
@@ -195,11 +213,16 @@ export function stringLength(arena: Arena, handle: number): number {
     : 0;
 }
 
-/** Writes the parts of a chunked string's header that `writeTrees` does not. */
-export function writeChunkedHead(arena: Arena, handle: number, length: number): void {
+/** Writes the parts of the header of a chunked string or Bloom filter that `writeTrees` does not. */
+export function writeChunkedHead(
+  arena: Arena,
+  handle: number,
+  length: number,
+  kind: Kind = kinds.chunked,
+): void {
   const view = viewOfPage(arena, handle);
   const start = valueStart(arena, handle);
-  view.setUint8(start, kinds.chunked | treeBit);
+  view.setUint8(start, formOfKind(kind) | treeBit);
   view.setUint32(start + 5, length, true);
 }
 
@@ -213,7 +236,7 @@ export function countOf(arena: Arena, handle: number): number {
 /** The total stored size of a collection's elements in bytes. Not for streams. */
 export function itemBytesOf(arena: Arena, handle: number): number {
   if (!isTree(arena, handle)) return valueLength(arena, handle) - smallHeadBytes;
-  const at = valueStart(arena, handle) + itemBytesAt(kindOf(arena, handle));
+  const at = valueStart(arena, handle) + itemBytesAt(layoutOf(arena, handle));
   return viewOfPage(arena, handle).getFloat64(at, true);
 }
 
@@ -257,7 +280,7 @@ export function moveNodesOf(arena: Arena, handle: number, move: MoveNodes): void
   if (!isTree(arena, handle)) return;
   const view = viewOfPage(arena, handle);
   const start = valueStart(arena, handle);
-  const kind = kindOf(arena, handle);
+  const kind = layoutOf(arena, handle);
   const moveTree = (at: number, shape: Shape | undefined): void => {
     if (shape) view.setUint32(at + 1, move(view.getUint32(at + 1, true), view.getUint8(at), shape), true);
   };

@@ -31,7 +31,7 @@ export interface Readers {
  * that is still needed is copied before a change and freed later. The revision in its header decides that, so
  * no marks need to be set or cleared:
  *
- *     in a transaction             nodes of earlier revisions are immutable until the commit
+ *     in a transaction             nodes of earlier revisions are immutable until the commit, except by `setWord`
  *     during a snapshot            nodes up to its revision are retained until it ends
  *     during a long-running read   as during a snapshot (held-nodes.ts)
  *
@@ -53,6 +53,8 @@ export class Nodes {
   readonly #replaced: number[] = [];
   /** Trees that the running transaction has dropped, as triples: root handle, height and item prefix size. */
   readonly #dropped: number[] = [];
+  /** The words of older nodes that the running transaction has set, as triples: handle, offset in the page and old word. */
+  readonly #oldWords: number[] = [];
   /** Replaced nodes that only the snapshot in progress still needs. */
   #heldBySnapshot: number[] = [];
   readonly #held = new HeldNodes();
@@ -126,6 +128,11 @@ export class Nodes {
     node.capacity = this.#arena.capacityOf(handle);
   }
 
+  /** Returns the page of a node. */
+  viewOf(handle: number): DataView {
+    return this.#arena.views[handle >>> 17]!;
+  }
+
   /** Allocates an empty node with a slot of at least `bytes`. */
   allocate(bytes: number): number {
     const handle = this.#arena.allocate(bytes);
@@ -162,12 +169,34 @@ export class Nodes {
 
   /** Whether a node is immutable, because an undo, a snapshot or a long-running read may need it. */
   isShared(handle: number): boolean {
-    const { context, saver } = this.#readers;
+    return this.#isNeededForUndo(handle) || this.isRead(handle);
+  }
+
+  /** Whether a snapshot or a long-running read may need a node. */
+  isRead(handle: number): boolean {
+    const { saver } = this.#readers;
     const { upTo } = this.#held;
-    if (!context.isUndoable && saver === undefined && upTo < 0) return false;
+    if (saver === undefined && upTo < 0) return false;
     const revision = this.revisionOf(handle);
-    if (context.isUndoable && revision !== context.revision) return true;
     return revision <= upTo || (saver !== undefined && revision <= saver.revision);
+  }
+
+  #isNeededForUndo(handle: number): boolean {
+    const { context } = this.#readers;
+    return context.isUndoable && this.revisionOf(handle) !== context.revision;
+  }
+
+  /**
+   * Sets 4 bytes at an offset in the page of a node for which `isRead` is false. A transaction keeps the old word instead
+   * of a copy of the node, so a write that runs in slices may call this only in its last one.
+   */
+  setWord(handle: number, at: number, word: number): void {
+    const view = this.viewOf(handle);
+    if (this.#isNeededForUndo(handle)) {
+      this.#oldWords.push(handle, at, view.getInt32(at, true));
+      this.#noteChange();
+    }
+    view.setInt32(at, word, true);
   }
 
   /** Frees a node that its tree has replaced, as soon as nothing else needs it. */
@@ -197,15 +226,18 @@ export class Nodes {
 
   /** Commits the running transaction, and releases the nodes that it replaced or dropped. */
   commit(): void {
-    if (this.#made.size + this.#replaced.length + this.#dropped.length === 0) return;
+    if (this.#made.size + this.#replaced.length + this.#dropped.length + this.#oldWords.length === 0) return;
     for (const handle of this.#replaced) this.#free(handle);
     for (const number of this.#dropped) this.#garbage.push(number);
     if (this.#dropped.length > 0) this.#countDropped(this.#dropped.length / 3);
     this.#forgetTransaction();
   }
 
-  /** Undoes the running transaction by freeing the nodes that it wrote. The older ones are unchanged. */
+  /** Undoes the running transaction by restoring the words that it set in older nodes, and freeing the nodes that it wrote. */
   undo(): void {
+    const words = this.#oldWords;
+    for (let i = words.length - 3; i >= 0; i -= 3)
+      this.viewOf(words[i]!).setInt32(words[i + 1]!, words[i + 2]!, true);
     for (const handle of this.#made) {
       this.#defragmenter.postponed.delete(handle);
       this.#arena.free(handle);
@@ -217,6 +249,7 @@ export class Nodes {
     this.#made = emptied(this.#made);
     emptyList(this.#replaced);
     emptyList(this.#dropped);
+    emptyList(this.#oldWords);
   }
 
   /** Called when the snapshot ends. Queues the nodes that only it needed for incremental freeing. */

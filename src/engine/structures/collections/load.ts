@@ -3,9 +3,8 @@ import type { RecordMetadata } from "../../storage/keys/record-store.ts";
 import { bytesOf, keyLength, keyStart, valueStart, viewOfPage } from "../../storage/memory/record.ts";
 import {
   isTree,
-  type Kind,
-  kindOf,
   kinds,
+  layoutOf,
   mayHaveFieldTtls,
   openTree,
   treeHeadBytes,
@@ -70,7 +69,7 @@ export function restoreTree(
 export function appendElements(keyspace: Keyspace, key: Buffer, bytes: Buffer): boolean {
   const handle = keyspace.locate(key, 0, key.length);
   if (handle === 0 || !isTree(keyspace.arena, handle)) return false;
-  const kind = kindOf(keyspace.arena, handle) as Kind;
+  const kind = layoutOf(keyspace.arena, handle);
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   from.open(bytes, view, 0, bytes.length, 0, treeShapes[kind]!);
   if (!from.countItems()) return false;

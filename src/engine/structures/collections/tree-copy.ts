@@ -1,7 +1,7 @@
 import { limits } from "../../../base/limits.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { valueStart, viewOfPage } from "../../storage/memory/record.ts";
-import { isTree, kindOf, savedTreeBytes, secondShapes, treeShapes } from "../../storage/trees/head.ts";
+import { isTree, layoutOf, savedTreeBytes, secondShapes, treeShapes } from "../../storage/trees/head.ts";
 import type { Shape } from "../../storage/trees/item.ts";
 import { Node } from "../../storage/trees/node.ts";
 import type { Nodes } from "../../storage/trees/nodes.ts";
@@ -31,7 +31,7 @@ export class TreeCopy {
     this.#to = to;
     const { arena } = from;
     if (!isTree(arena, handle)) return;
-    const kind = kindOf(arena, handle);
+    const kind = layoutOf(arena, handle);
     const view = viewOfPage(arena, handle);
     const start = valueStart(arena, handle);
     for (const [at, shape] of [

@@ -2,8 +2,8 @@ import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { valueStart, viewOfPage } from "../../storage/memory/record.ts";
 import {
   itemBytesOf,
-  kindOf,
   kinds,
+  layoutOf,
   mayHaveFieldTtls,
   openTree,
   secondShapes,
@@ -32,7 +32,7 @@ export class TreeEditor {
     const { arena, nodes } = keyspace;
     this.#keyspace = keyspace;
     this.#handle = handle;
-    this.#kind = kindOf(arena, handle);
+    this.#kind = layoutOf(arena, handle);
     this.#stream = this.#kind === kinds.stream ? new Stream() : undefined;
     this.#stream?.openRecord(keyspace, handle);
     this.#tree = this.#stream?.tree ?? new Tree();

@@ -65,7 +65,7 @@ const indexBits = 14;
  * Hashes an element. Returns its register index and rank packed in one number; see `indexOf` and `rankOf`.
  */
 export function registerAndRankOf(bytes: DataView, start: number, end: number): number {
-  murmurHash64(bytes, start, end - start, seed, hash);
+  murmurHash64(bytes, start, end - start, seed, 0, hash);
   const [low, high] = [hash[0]!, hash[1]!];
   const first = low >>> indexBits;
   const zeros = first !== 0 ? trailingZeros(first) : 32 - indexBits + trailingZeros(high);

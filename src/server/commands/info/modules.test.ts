@@ -5,10 +5,19 @@ import { RawClient } from "../../../../test/support/server/raw-client.ts";
 import { introducedIn } from "../../../engine/version.ts";
 import { modulesAt } from "./modules.ts";
 
-test("MODULE LIST, HELLO, INFO and COMMAND LIST report ReJSON and search", async () => {
+test("MODULE LIST, HELLO, INFO and COMMAND LIST report ReJSON, bf and search", async () => {
   await using node = await LiveServer.start();
   using client = await RawClient.connect(node.port);
-  const list = ["ReJSON", "search"].map((name) => ["name", name, "ver", 80_400, "path", "", "args", []]);
+  const list = ["ReJSON", "bf", "search"].map((name) => [
+    "name",
+    name,
+    "ver",
+    80_400,
+    "path",
+    "",
+    "args",
+    [],
+  ]);
   assert.deepEqual(await client.call("MODULE", "LIST"), list);
   assert.deepEqual(((await client.call("HELLO")) as unknown[]).slice(-2), ["modules", list]);
   assert.match(String(await client.call("INFO", "modules")), /^module:name=ReJSON,ver=80400,api=1,/m);
@@ -25,6 +34,6 @@ test("a module is not reported during a rolling upgrade from a release without i
   const versions = [1, applications, shards, jsonDocuments, searchIndexes - 1, searchIndexes];
   assert.deepEqual(
     versions.map((version) => modulesAt(version).length),
-    [2, 0, 0, 1, 1, 2],
+    [3, 0, 0, 1, 1, 3],
   );
 });

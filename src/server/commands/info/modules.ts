@@ -13,6 +13,7 @@ export interface Module {
 
 export const modules: readonly Module[] = [
   { name: "ReJSON", version: 80_400, group: "json", rule: "jsonDocuments" },
+  { name: "bf", version: 80_400, group: "bf", rule: "bloomFilters" },
   { name: "search", version: 80_400, group: "search", rule: "searchIndexes" },
 ];
 
