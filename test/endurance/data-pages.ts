@@ -9,8 +9,9 @@ const pools = new Set<PagePool>();
 const arenas = new Set<Arena>();
 const journals = new Set<WeakRef<ChangeJournal>>();
 const knownJournals = new WeakSet<ChangeJournal>();
-const pages = new Set<WeakRef<Buffer>>();
-const knownPages = new WeakSet<Buffer>();
+/** The memory of each page. A cursor on a small page of a search index keeps that, but not the page's own `Buffer`. */
+const pages = new Set<WeakRef<ArrayBufferLike>>();
+const knownPages = new WeakSet<ArrayBufferLike>();
 const { join, leave, take } = PagePool.prototype;
 
 PagePool.prototype.join = function (arena: Arena) {
@@ -24,8 +25,8 @@ PagePool.prototype.leave = function (arena: Arena) {
 };
 PagePool.prototype.take = function () {
   const page = take.call(this);
-  if (!knownPages.has(page.bytes)) pages.add(new WeakRef(page.bytes));
-  knownPages.add(page.bytes);
+  if (!knownPages.has(page.bytes.buffer)) pages.add(new WeakRef(page.bytes.buffer));
+  knownPages.add(page.bytes.buffer);
   return page;
 };
 for (const name of ["append", "appendOverwrite"] as const) {
@@ -55,14 +56,14 @@ export function unusedPageBytes(): number {
     bytes.reduce((n, { length }) => n + length, -residentBytes),
   );
   const free = sum(({ residentBytes, usedBytes }) => residentBytes - usedBytes);
-  const inUse = new Set([...arenas].flatMap(({ bytes }) => bytes));
+  const inUse = new Set([...arenas].flatMap(({ bytes }) => bytes.map(({ buffer }) => buffer)));
   let historyEnds = 0;
   for (const reference of journals) {
     const journal = reference.deref();
     if (journal === undefined) journals.delete(reference);
     else {
       const { pages: own } = journal as unknown as { pages: readonly JournalPage[] };
-      for (const { memory } of own) inUse.add(memory.bytes);
+      for (const { memory } of own) inUse.add(memory.bytes.buffer);
       const unused = own.length * pageBytes - (journal.bytes - journal.largeBytes);
       historyEnds += Math.min(unused, 2 * pageBytes);
     }
