@@ -1,6 +1,6 @@
 import { KvorumError } from "../base/errors.ts";
 import { ReplyError } from "../protocol/reply.ts";
-import { type BloomFilter, olderFilter, oversizedFilter } from "../rdb/bloom/filter.ts";
+import { type BloomFilter, damagedFilter, olderFilter, oversizedFilter } from "../rdb/bloom/filter.ts";
 import { decodeHeader, encodeHeader, isStorable } from "../rdb/bloom/header.ts";
 import type { ValueSink } from "../rdb/value.ts";
 import { isUnsupported, type SendCommand } from "./cluster-keys.ts";
@@ -19,7 +19,7 @@ export async function readFilterInChunks(ask: SendCommand, key: Buffer, sink: Va
   };
   const encoded = await next();
   const header = decodeHeader(encoded, 0, encoded.length);
-  if (header === undefined) return sink.unknown(olderFilter);
+  if (header === undefined) return sink.unknown(`${olderFilter}, or ${damagedFilter}`);
   if (!isStorable(header.layers)) return sink.unknown(oversizedFilter());
   const bitmaps = header.layers.map(({ bytes }) => Buffer.alloc(bytes));
   for (const bitmap of bitmaps)

@@ -70,7 +70,8 @@ export class MemoryReplica implements Replica {
     this.#clock = clock;
     engine.raiseVersion(Math.min(engineVersionMax, versionHold));
     engine.subscribers.hasLog = false;
-    engine.growthLimit.localRoom = () => this.#memory?.allowance()[0] ?? Number.POSITIVE_INFINITY;
+    engine.growthLimit.localRoom = () =>
+      this.#memory?.cacheRoomBytes?.() ?? this.#memory?.allowance()[0] ?? Number.POSITIVE_INFINITY;
     engine.waiters.presence.beginEntry(caller.term);
     this.#time = new ClusterTime(clock, engine, true);
     this.pauses = new Pauses({ clock, toleranceMs: 5 * tickMs, commandMsMax: () => commandMsMaxOf(engine) });

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { startNode } from "../../src/node/index.ts";
 import { Cluster } from "../support/cluster.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
@@ -10,6 +11,15 @@ const maxmemoryBytes = 24 * 2 ** 20;
 const reserve = (key: string, megabytes: number) => ["BF.RESERVE", key, "0.01", 725_000 * megabytes];
 
 async function assertLimited(client: RawClient): Promise<void> {
+  const keys = ["a", "b", "c", "d"];
+  const loop = "for _, key in ipairs(KEYS) do redis.pcall('BF.RESERVE', key, 0.01, 7250000) end";
+  for (const commands of [
+    [["MULTI"], ...keys.map((key) => reserve(key, 10)), ["EXEC"]],
+    [["EVAL", loop, 4, ...keys]],
+  ]) {
+    await client.pipeline(commands);
+    assert.equal(await client.call("DEL", ...keys), 2, `${commands[0]![0]}`);
+  }
   const replies = await client.pipeline(Array.from({ length: 20 }, (_, i) => reserve(`k${i}`, 10)));
   assert.deepEqual(replies.slice(0, 2), ["OK", "OK"]);
   for (const reply of replies.slice(2)) assert.match(String(reply), doesNotFit);
@@ -46,14 +56,21 @@ test("a follower refuses them too, although it admits a pipeline before any of i
   await assertLimited(client);
 });
 
-test("a full cache evicts keys for a filter, unless that is larger than the cache", async () => {
-  await using live = await LiveServer.start({
-    maxmemoryBytes,
-    maxmemoryScope: "data",
-    maxmemoryPolicy: "allkeys-lru",
-  });
-  using client = await RawClient.connect(live.port);
-  await client.pipeline(Array.from({ length: 3_000 }, (_, i) => ["SET", i, "v".repeat(10_000)]));
-  assert.match(String(await client.call(...reserve("k", 60))), doesNotFit);
-  assert.equal(await client.call(...reserve("k", 12)), "OK");
-});
+for (const [maxmemoryPolicy, ttl, fits] of [
+  ["allkeys-lru", [], true],
+  ["volatile-lru", ["EX", 900], true],
+  ["volatile-lru", [], false],
+] as const)
+  for (const hasLog of [false, true])
+    test(`${maxmemoryPolicy} evicts ${fits ? "up to half of the keys" : "nothing"} for a filter, ${hasLog ? "with" : "without"} a log`, async () => {
+      await using node = await startNode({
+        memory: !hasLog,
+        maxmemory: "24mb",
+        "maxmemory-scope": "data",
+        "maxmemory-policy": maxmemoryPolicy,
+      });
+      using client = await RawClient.connect(node.port, node.host);
+      await client.pipeline(Array.from({ length: 2_000 }, (_, i) => ["SET", i, "v".repeat(10_000), ...ttl]));
+      assert.match(String(await client.call(...reserve("k", 18))), doesNotFit);
+      assert.match(String(await client.call(...reserve("k", 10))), fits ? /^OK/ : doesNotFit);
+    });

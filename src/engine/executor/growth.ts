@@ -216,7 +216,10 @@ export class Growth {
     if (command.name === "bf.loadchunk") return args.integer(2) === 1 ? unknown : 0;
     if (handle !== 0 && kindOf(keyspace.arena, handle) === kinds.bloom) {
       filter.open(keyspace, handle);
-      return filter.room < this.#filterItems && filter.isScaling ? filter.nextLayerBytesMax : 0;
+      const layerBytes = filter.room < this.#filterItems && filter.isScaling ? filter.nextLayerBytesMax : 0;
+      // During a snapshot or a long read, each bit may copy a chunk.
+      const copies = keyspace.isRead ? Math.min(filter.chunkCount, (args.count - 2) * filter.probes) : 0;
+      return layerBytes + copies * chunkNodeBytes;
     }
     const request = requestOf(command, args);
     return typeof request === "string" ? 0 : totalOf(newHeader(request)?.layers ?? [], "bytes");

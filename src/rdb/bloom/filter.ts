@@ -28,7 +28,7 @@ export const damagedFilter = "a damaged Bloom filter";
 export const olderFilter = "a Bloom filter with the hash or sizing of RedisBloom 2.0 or earlier";
 
 export function oversizedFilter(bytesMax: number = limits.filterBytesMax): string {
-  return `a Bloom filter of more than ${bytesMax} bytes`;
+  return `a Bloom filter of more than ${bytesMax} bytes, 1,074 layers or 2^32 items`;
 }
 
 /**
@@ -56,7 +56,7 @@ export function* readFilter(input: RdbInput): Steps<BloomFilter | string> {
     if (bitmap?.length !== bytes) return damagedFilter;
     bitmaps.push(bitmap);
     layers.push({ capacity, errorRate, probes, bitsPerItem, bytes, items: yield* readUnsigned(input) });
-    if (!isStorable(layers)) return damagedFilter;
+    if (!isStorable(layers)) return oversizedFilter(bytesMax);
   }
   const filter = { isScaling, expansion, layers, bitmaps };
   return isValidHeader(filter, items) ? filter : damagedFilter;

@@ -47,10 +47,12 @@ export function limitScripts(
       pages,
     );
   if (!limitsGrowth) return;
-  const [softBytes, hardBytes] = scriptMemory.allowance();
-  const soft = growthLimit.totalBytes + Math.ceil(softBytes);
-  const hard = growthLimit.totalBytes + Math.ceil(hardBytes);
-  if (soft === open.growthLimits?.[0] && hard === open.growthLimits[1]) return;
-  if (queue.offer(encodeCall(["KVORUM", "SCRIPTGROWTH", `${soft}`, `${hard}`]), 0, noOrigin, quorum, 0))
-    open.growthLimits = [soft, hard];
+  const roomBytes = rulesAt(version).bloomFilters ? scriptMemory.cacheRoomBytes?.() : undefined;
+  const totals = [...scriptMemory.allowance(), ...(roomBytes === undefined ? [] : [roomBytes])].map(
+    (bytes) => growthLimit.totalBytes + Math.ceil(bytes),
+  );
+  const logged = open.growthLimits;
+  if (logged?.length === totals.length && totals.every((total, i) => total === logged[i])) return;
+  if (queue.offer(encodeCall(["KVORUM", "SCRIPTGROWTH", ...totals.map(String)]), 0, noOrigin, quorum, 0))
+    open.growthLimits = totals;
 }

@@ -15,7 +15,10 @@ const keptBySnapshot =
 interface Parts {
   readonly replica: Replica;
   readonly clock: Clock;
-  readonly settings: Pick<Settings, "maxmemoryBytes" | "hasDefaultLimit" | "writeTimeoutMs">;
+  readonly settings: Pick<
+    Settings,
+    "maxmemoryBytes" | "maxmemoryPolicy" | "hasDefaultLimit" | "writeTimeoutMs"
+  >;
   readonly budget: Pick<MemoryBudget, "assess" | "reclaim" | "drainMarginBytes">;
   readonly evictor: Pick<Evictor, "isOn" | "awaitsLeader">;
 }
@@ -40,6 +43,7 @@ export class Reservations implements ScriptMemory {
   #shareBytes = 0;
   /** The free memory at a revision. Summing it for each script of a pipeline would be slow. */
   #counted: { readonly revision: number; readonly bytes: number } | undefined;
+  #cacheRoom: { readonly revision: number; readonly bytes: number } | undefined;
   #members = 1;
   #isWaiting = false;
   #awaitsSnapshot = false;
@@ -83,13 +87,24 @@ export class Reservations implements ScriptMemory {
     const unlimited = Number.POSITIVE_INFINITY;
     if (maxmemoryBytes === 0) return [unlimited, unlimited];
     const freeBytes = this.availableBytes();
-    // A cache is always full, and evicts keys after the scripts have run. It can make room for anything up to its size.
-    if (evictor.isOn || evictor.awaitsLeader) {
-      const hardBytes = Math.max(freeBytes, 0) + cacheScriptMarginBytes(maxmemoryBytes);
-      return [Math.max(hardBytes, maxmemoryBytes), hardBytes];
-    }
+    // A cache is always full, and evicts keys after the scripts have run.
+    if (evictor.isOn || evictor.awaitsLeader)
+      return [unlimited, Math.max(freeBytes, 0) + cacheScriptMarginBytes(maxmemoryBytes)];
     const softBytes = Math.max(freeBytes, 0) + maxmemoryBytes * limits.pendingWritesShare;
     return [softBytes, hasDefaultLimit ? freeBytes + this.#parts.budget.drainMarginBytes : unlimited];
+  }
+
+  cacheRoomBytes(): number | undefined {
+    const { budget, evictor, replica, settings } = this.#parts;
+    if (settings.maxmemoryBytes === 0 || !(evictor.isOn || evictor.awaitsLeader)) return undefined;
+    const { store } = replica;
+    if (this.#cacheRoom?.revision === store.revision) return this.#cacheRoom.bytes;
+    const { availableBytes, countedBytes, programBytes } = budget.assess();
+    const share = settings.maxmemoryPolicy.startsWith("volatile") ? shareWithTtl(store) : 1;
+    // Evicting more would empty the cache, and finally evict the new value itself.
+    const bytes = Math.max(availableBytes, 0) + (share * (countedBytes - programBytes)) / 2;
+    this.#cacheRoom = { revision: store.revision, bytes };
+    return bytes;
   }
 
   /** Whether a write that may allocate memory has to wait for the pending ones. A full store admits one that `mayDrain`. */
@@ -120,6 +135,7 @@ export class Reservations implements ScriptMemory {
   /** Called at the end of an event loop iteration, since the memory in use may have changed. */
   forgetShare(): void {
     this.#counted = undefined;
+    this.#cacheRoom = undefined;
     this.#shareBytes = 0;
   }
 
@@ -161,6 +177,16 @@ export class Reservations implements ScriptMemory {
     this.#shareBytes = 0;
     this.#parts.replica.store.growth.reset();
   }
+}
+
+function shareWithTtl(store: Replica["store"]): number {
+  let [allKeys, keysWithTtl] = [0, 0];
+  for (let db = 0; db < store.settings.databases; db++) {
+    const { keys, expires } = store.keyspace(db);
+    allKeys += keys;
+    keysWithTtl += expires;
+  }
+  return allKeys === 0 ? 0 : Math.min(1, keysWithTtl / allKeys);
 }
 
 const earlierWritesFailed =

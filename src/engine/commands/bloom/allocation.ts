@@ -10,7 +10,7 @@ import type { Filter } from "../../structures/bloom/filter.ts";
 import { chunkNodeBytes } from "../../structures/strings/string-reader.ts";
 import { isLimited } from "../limit-copies.ts";
 
-export const filterTooLarge: string = `TOO_LARGE a Bloom filter may have ${limits.filterBytesMax / 2 ** 20} MiB and 1,074 layers: use a lower capacity or a higher error rate, or several filters`;
+export const filterTooLarge: string = `TOO_LARGE a Bloom filter may have ${limits.filterBytesMax / 2 ** 20} MiB and 1,074 layers: divide the items among several filters, or choose another capacity, expansion or error rate`;
 
 /** Runs `steps`, which append these layers, in slices if they are large. Replies with an error instead if they do not fit. */
 export function withNewLayers(
@@ -22,14 +22,13 @@ export function withNewLayers(
   // A size in proportion to the request was accounted for when the command was admitted.
   if (bytes > requestGrowth(x.args)) {
     const { growthLimit, isInTransaction } = x.state;
-    if (!growthLimit.fits(bytes)) {
+    if (refusesMemory(x, bytes)) return;
+    if (!growthLimit.admitLayers(bytes, isLimited(x))) {
       x.out.error(
         `OOM the Bloom filter needs another ${bytes} bytes, which do not fit into 'maxmemory': free memory, raise the limit, or use a smaller filter`,
       );
       return;
     }
-    if (refusesMemory(x, bytes)) return;
-    if (isLimited(x)) growthLimit.addCopy(bytes);
     if (!isInTransaction) growthLimit.commit();
   }
   runJob(x, { isolation: "write", elements: layers.length, bytes, steps });

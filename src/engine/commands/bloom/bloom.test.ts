@@ -138,8 +138,15 @@ test("the growth limit of a log entry covers all of its layers, also in a transa
     "-OOM",
     "[0, 0]",
   ]);
-  assert.deepEqual(entry(limit(1e9, 0), reserve("c"), ["BF.ADD", "small", "a"]), ["-OOM", "1"]);
+  assert.deepEqual(entry([...limit(1e9, 1e9), 0], reserve("c"), ["BF.ADD", "small", "a"]), ["-OOM", "1"]);
   assert.equal(c.engine.growthLimit.totalBytes, 2 * 110_280);
+  const script = (key: string): Word[] => [
+    "EVAL",
+    "return redis.call('BF.RESERVE', KEYS[1], 0.01, 80000)",
+    1,
+    key,
+  ];
+  assert.deepEqual(entry(limit(450_000, 1e9), script("c"), script("d"), script("e")), ["OK", "OK", "-OOM"]);
 });
 
 test("a pending write reserves a new filter, and the next layer once pending items may need it", () => {
@@ -150,6 +157,10 @@ test("a pending write reserves a new filter, and the next layer once pending ite
   assert.deepEqual([estimate("BF.MADD", "k", "a", "b", "c"), estimate("BF.ADD", "k", "d")], [0, 16_000]);
   growth.reset();
   assert.equal(estimate("BF.ADD", "k", "d"), 0);
+  const { nodes } = c.engine.keyspaces[0]!;
+  const hold = nodes.beginRead(c.engine.revision);
+  assert.equal(estimate("BF.ADD", "k", "e"), 2 * 4_096);
+  nodes.endRead(hold);
   assert.equal(estimate("BF.RESERVE", "new", 0.01, 80_000), 110_280);
   assert.equal(estimate("BF.LOADCHUNK", "new", 1, "header"), Number.POSITIVE_INFINITY);
 });

@@ -37,9 +37,13 @@ function setSubscribers({ args, state, out }: Execution): void {
   out.ok();
 }
 
-/** KVORUM SCRIPTGROWTH soft hard: covers the following scripts and copies of this log entry, in case memory fills up before they run. */
+/** KVORUM SCRIPTGROWTH soft hard [layers]: covers the following scripts and copies of this log entry, in case memory fills up before they run. */
 function limitGrowth({ args, state, out }: Execution): void {
-  state.growthLimit.set(Number(args.text(2)), Number(args.text(3)));
+  state.growthLimit.set(
+    Number(args.text(2)),
+    Number(args.text(3)),
+    Number(args.text(args.count > 4 ? 4 : 2)),
+  );
   out.ok();
 }
 

@@ -14,11 +14,13 @@ export class GrowthLimit {
   isOn = false;
   /** The net growth caused by copies in the current log entry, while `isOn`. */
   copiedBytes = 0;
-  /** Returns the bytes that `fits` allows without a logged limit. Only a store that has no log may set it. */
+  /** Returns the bytes that `admitLayers` allows without a logged limit. Only a store that has no log may set it. */
   localRoom: () => number = () => Number.POSITIVE_INFINITY;
   #uncommittedBytes = 0;
   #softBytes = 0;
   #hardBytes = 0;
+  #layerBytes = 0;
+  #unmeasuredBytes = 0;
   readonly #rows: TextRows;
   readonly #onGrowth: () => void;
 
@@ -28,12 +30,13 @@ export class GrowthLimit {
     this.#rows = new TextRows(store, tables.scriptGrowth);
   }
 
-  /** Sets the limits on `totalBytes` until the next log entry. */
-  set(softBytes: number, hardBytes: number): void {
+  /** Sets the limits on `totalBytes` until the next log entry. `layerBytes` is that for Bloom filters. */
+  set(softBytes: number, hardBytes: number, layerBytes: number): void {
     if (!this.isOn) this.copiedBytes = 0;
     this.isOn = true;
     this.#softBytes = softBytes;
     this.#hardBytes = hardBytes;
+    this.#layerBytes = layerBytes;
   }
 
   /** Whether the soft limit is exceeded, so that scripts run as they do above maxmemory. */
@@ -41,14 +44,23 @@ export class GrowthLimit {
     return this.totalBytes > this.#softBytes;
   }
 
-  /** Whether a command that knows its growth in advance stays within the soft limit. */
-  fits(bytes: number): boolean {
-    if (!this.isOn) return bytes <= this.localRoom();
-    return !this.isExhausted && this.totalBytes + this.#uncommittedBytes + bytes <= this.#softBytes;
+  /**
+   * Returns whether new layers of a Bloom filter fit, and if so, counts them. Unless `isCounted`, they count only until their
+   * script or transaction ends: a script is measured as a whole, and a store without a log measures its memory.
+   */
+  admitLayers(bytes: number, isCounted: boolean): boolean {
+    const roomBytes = this.isOn
+      ? this.#layerBytes - this.totalBytes - this.#uncommittedBytes
+      : this.localRoom();
+    if (this.#unmeasuredBytes + bytes > roomBytes) return false;
+    if (isCounted) this.addCopy(bytes);
+    else this.#unmeasuredBytes += bytes;
+    return true;
   }
 
   /** Counts the net growth of a script or XREADGROUP. Returns false if a script must be rolled back because of the hard limit. */
   add(bytes: number): boolean {
+    this.#unmeasuredBytes = 0;
     this.#uncommittedBytes += bytes;
     return bytes <= 0 || this.totalBytes <= this.#hardBytes;
   }
@@ -71,6 +83,7 @@ export class GrowthLimit {
   }
 
   commit(): void {
+    this.#unmeasuredBytes = 0;
     if (this.#uncommittedBytes === 0) return;
     this.totalBytes += this.#uncommittedBytes;
     this.#uncommittedBytes = 0;
@@ -79,6 +92,7 @@ export class GrowthLimit {
   }
 
   undo(): void {
+    this.#unmeasuredBytes = 0;
     this.#uncommittedBytes = 0;
   }
 

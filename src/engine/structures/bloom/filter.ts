@@ -12,8 +12,8 @@ import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import type { Span } from "../../storage/trees/item.ts";
 import type { CommandContext } from "../command-context.ts";
 import { chunkBytes } from "../strings/string-reader.ts";
+import { BitPositions } from "./bit-positions.ts";
 import { Chunks } from "./chunks.ts";
-import { Probes } from "./probes.ts";
 
 /** A cursor on a Bloom filter (README.md). Changes need a call of `save`. */
 export class Filter {
@@ -186,5 +186,5 @@ function firstChunkOf(layers: readonly FilterLayer[], layer: number): number {
 }
 
 const chunkWords: number = chunkBytes / 4;
-const positions = new Probes(probesMax);
+const positions = new BitPositions(probesMax);
 const zeros: Buffer = Buffer.alloc(chunkBytes);

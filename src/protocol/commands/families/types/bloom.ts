@@ -11,7 +11,7 @@ const fastRead = { ...common, flags: ["readonly", "fast"] } as const;
 const write = {
   ...common,
   flags: ["write", "denyoom"],
-  keyUse: ["RW access update"],
+  keyUse: ["RW insert"],
   cost: "data",
   growth: "filter",
 } as const;

@@ -2,7 +2,7 @@ import { murmurHash64 } from "../../../base/hash/murmur-hash.ts";
 import type { Span } from "../../storage/trees/item.ts";
 
 /** The positions of one item's bits (README.md). Bit `i` is the bit `firstBit + i * bitStep`, modulo 32, of the word `words[i]`. */
-export class Probes {
+export class BitPositions {
   readonly words: Int32Array;
   /** The two 64-bit hashes: the first position, and the distance to each further one. */
   readonly #start = new Int32Array(2);
