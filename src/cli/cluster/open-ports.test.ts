@@ -31,6 +31,14 @@ test("a banner lists the other ports by service and host, in ranges", () => {
   assert.equal(portLines(at("--rest-listen", "a", 3), []), "\nThe REST API is at port 3 of a.");
 });
 
+test("a banner says that the ports for cluster clients serve a split cluster", () => {
+  const ports = [11934, 11935].map((port) => ({ flag: "--cluster-client-listen", host: "a", port }));
+  assert.equal(
+    portLines(ports, [{ host: "a", port: 6379 }]),
+    "\nIf the cluster is split, Redis Cluster clients connect at ports 11934 to 11935.",
+  );
+});
+
 test("the planned ports of a machine include those of each shard and each bound address", async () => {
   const flags = { memory: true, shards: "2", "peer-listen": "127.0.0.1:8000" };
   const { config } = await configure({ flags, foreign: "--port 7000 --bind 127.0.0.1 ::1" });

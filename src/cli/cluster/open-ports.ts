@@ -9,7 +9,7 @@ export interface OpenPort extends Address {
 /** The beginning of a banner's sentence about each service, by flag. */
 const subjects: Readonly<Record<string, string>> = {
   "--listen": "Redis clients can also connect",
-  "--cluster-client-listen": "Redis Cluster clients connect",
+  "--cluster-client-listen": "If the cluster is split, Redis Cluster clients connect",
   "--etcd-listen": "The etcd API is",
   "--sentinel-listen": "The Sentinel API is",
   "--rest-listen": "The REST API is",
