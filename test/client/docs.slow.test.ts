@@ -39,7 +39,13 @@ test("every snippet of the manual runs unchanged, exits by itself, and prints wh
         await client.call("FLUSHALL");
         // In the package's own directory, "kvorum" resolves through the exports of package.json.
         const args = ["--import", redirection.href, "--input-type=module", "--eval", code];
-        const ending = await new Running(process.execPath, args, { directory: root, runMsMax: 60_000 }).ended;
+        const running = new Running(process.execPath, args, { directory: root, runMsMax: 60_000 });
+        // A worker runs until it gets this signal. Its first line of output shows that a job is in progress.
+        if (code.includes('"SIGTERM"')) {
+          await running.sees(/\n/);
+          running.process.kill("SIGTERM");
+        }
+        const ending = await running.ended;
         assert.deepEqual([ending.code, ending.stderr], [0, ""]);
         const [printed, expected] = [ending.stdout.trim().split("\n"), expectedOutput(code)];
         if (code.includes(": in any order")) for (const lines of [printed, expected]) lines.sort();
