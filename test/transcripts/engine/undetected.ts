@@ -12,6 +12,8 @@ export const undetected: Readonly<Record<string, string>> = {
   "engine/costs.ts: stepsPerFilterItem = 400": unreleased,
   "engine/costs.ts: stepsPerProbe = 20": unreleased,
   "engine/costs.ts: stepsPerBuiltLayer = 15000": unreleased,
+  "engine/commands/bloom/add.ts: x.state.budget.charge((Math.min(filter.changedWords, filter.chunkCount) * chunkNodeBytes) / 2) = 2":
+    "It counts toward `limits.transactionWriteWorkMax`, which a transaction reaches only with 300,000 items.",
   "engine/commands/stream/streams.ts: x.work += workMaxOf(x) / 2 = 2":
     "It is charged only outside transactions, where a trim does not count toward interrupting a log entry.",
   "engine/etcd/range-reader.ts: stepsPerKeyRead = 2": onlySlices,
