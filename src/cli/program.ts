@@ -1,6 +1,7 @@
-import { Command, CommanderError } from "commander";
+import { type Command, CommanderError } from "commander";
 import { version } from "../base/version.ts";
 import { describe, exitCodeOf, exitCodes } from "./failure.ts";
+import { NarrowCommand } from "./help.ts";
 import { normalizeArguments } from "./normalize-arguments.ts";
 import { write } from "./print/output.ts";
 import { usageError } from "./usage-error.ts";
@@ -21,7 +22,7 @@ export async function run(args: readonly string[]): Promise<number> {
 
 async function buildProgram(args: readonly string[]): Promise<Command> {
   const topic = topicOf(args);
-  const program = new Command("kvorum")
+  const program = new NarrowCommand("kvorum")
     .description("A replicated key-value store compatible with Redis")
     .version(version)
     .option("--verbose", "show the stack trace of an error")
@@ -30,8 +31,8 @@ async function buildProgram(args: readonly string[]): Promise<Command> {
     .exitOverride()
     .addHelpText("after", `\n${examples}`);
   const addOptions = await settingOptions(topic);
-  for (const add of await commandsFor(topic)) add(program, addOptions);
-  return program;
+  for (const [heading, add] of await commandsFor(topic)) add(program.commandsGroup(heading), addOptions);
+  return program.helpCommand("help [command]", "Show the options and examples of a command");
 }
 
 type AddOptions = (command: Command) => Command;
@@ -39,42 +40,63 @@ type AddOptions = (command: Command) => Command;
 type AddCommand = (program: Command, addOptions: AddOptions) => void;
 
 /**
- * The subcommands in help order, each with a lazy loader. Only the module of the requested command is loaded,
+ * The subcommands under their headings in the help, each with a lazy loader. Only the module of the requested command is loaded,
  * because loading all of them takes longer than most commands take to run.
  */
-const commands: readonly (readonly [names: string, load: () => Promise<AddCommand>])[] = [
-  ["start", async () => (await import("./commands/start.ts")).addStartCommand],
-  ["cli", async () => (await import("./cli.ts")).addCliCommand],
-  [
-    "get set del exists incr expire ttl keys ping info call",
-    async () => (await import("./commands/one-shot.ts")).addOneShotCommands,
+const groups: Readonly<
+  Record<string, readonly (readonly [names: string, load: () => Promise<AddCommand>])[]>
+> = {
+  "Run nodes:": [
+    ["start", async () => (await import("./commands/start.ts")).addStartCommand],
+    ["cluster", async () => (await import("./commands/cluster.ts")).addClusterCommand],
+    ["config", async () => (await import("./commands/config.ts")).addConfigCommand],
+    ["cert", async () => (await import("./commands/cert.ts")).addCertCommand],
   ],
-  ["cluster", async () => (await import("./commands/cluster.ts")).addClusterCommand],
-  ["status", async () => (await import("./commands/status.ts")).addStatusCommand],
-  ["watch", async () => (await import("./commands/watch.ts")).addWatchCommand],
-  ["lock", async () => (await import("./commands/lock.ts")).addLockCommand],
-  ["lease", async () => (await import("./commands/lock.ts")).addLeaseCommand],
-  ["member", async () => (await import("./commands/member.ts")).addMemberCommand],
-  ["shard", async () => (await import("./commands/shard.ts")).addShardCommand],
-  ["transfer", async () => (await import("./commands/member.ts")).addTransferCommand],
-  ["config", async () => (await import("./commands/config.ts")).addConfigCommand],
-  ["backup", async () => (await import("./commands/backup.ts")).addBackupCommand],
-  ["restore", async () => (await import("./commands/restore.ts")).addRestoreCommand],
-  ["remove-backups", async () => (await import("./commands/remove-backups.ts")).addRemoveBackupsCommand],
-  ["import", async () => (await import("./commands/import.ts")).addImportCommand],
-  ["export", async () => (await import("./commands/export.ts")).addExportCommand],
-  ["recover", async () => (await import("./commands/recover.ts")).addRecoverCommand],
-  ["skip", async () => (await import("./commands/skip.ts")).addSkipCommand],
-  ["cert", async () => (await import("./commands/cert.ts")).addCertCommand],
-  ["check", async () => (await import("./commands/check.ts")).addCheckCommand],
-  ["dump-log", async () => (await import("./commands/dump-log.ts")).addDumpLogCommand],
-  ["bench", async () => (await import("./commands/bench.ts")).addBenchCommand],
-];
+  "Execute commands:": [
+    ["cli", async () => (await import("./cli.ts")).addCliCommand],
+    [
+      "get set del exists incr expire ttl keys ping info call",
+      async () => (await import("./commands/one-shot.ts")).addOneShotCommands,
+    ],
+  ],
+  "Coordinate programs:": [
+    ["watch", async () => (await import("./commands/watch.ts")).addWatchCommand],
+    ["lock", async () => (await import("./commands/lock.ts")).addLockCommand],
+    ["lease", async () => (await import("./commands/lock.ts")).addLeaseCommand],
+  ],
+  "Manage a cluster:": [
+    ["status", async () => (await import("./commands/status.ts")).addStatusCommand],
+    ["member", async () => (await import("./commands/member.ts")).addMemberCommand],
+    ["transfer", async () => (await import("./commands/member.ts")).addTransferCommand],
+    ["shard", async () => (await import("./commands/shard.ts")).addShardCommand],
+  ],
+  "Back up and restore:": [
+    ["backup", async () => (await import("./commands/backup.ts")).addBackupCommand],
+    ["restore", async () => (await import("./commands/restore.ts")).addRestoreCommand],
+    ["remove-backups", async () => (await import("./commands/remove-backups.ts")).addRemoveBackupsCommand],
+    ["check", async () => (await import("./commands/check.ts")).addCheckCommand],
+    ["dump-log", async () => (await import("./commands/dump-log.ts")).addDumpLogCommand],
+  ],
+  "Migrate:": [
+    ["import", async () => (await import("./commands/import.ts")).addImportCommand],
+    ["export", async () => (await import("./commands/export.ts")).addExportCommand],
+  ],
+  "Repair a cluster:": [
+    ["recover", async () => (await import("./commands/recover.ts")).addRecoverCommand],
+    ["skip", async () => (await import("./commands/skip.ts")).addSkipCommand],
+  ],
+  "Other commands:": [["bench", async () => (await import("./commands/bench.ts")).addBenchCommand]],
+};
 
 /** Loads the subcommand named `topic`. Loads all subcommands for the general help or an unknown name. */
-function commandsFor(topic: string): Promise<AddCommand[]> {
-  const named = commands.filter(([names]) => names.split(" ").includes(topic));
-  return Promise.all((named.length > 0 ? named : commands).map(([, load]) => load()));
+function commandsFor(topic: string): Promise<(readonly [heading: string, add: AddCommand])[]> {
+  const all = Object.entries(groups).flatMap(([heading, commands]) =>
+    commands.map(([names, load]) => ({ heading, names, load })),
+  );
+  const named = all.filter(({ names }) => names.split(" ").includes(topic));
+  return Promise.all(
+    (named.length > 0 ? named : all).map(async ({ heading, load }) => [heading, await load()] as const),
+  );
 }
 
 /** Returns the subcommand named on the command line. For `help NAME`, that is NAME. */

@@ -6,7 +6,7 @@ import { withIncludes } from "../settings/foreign/redis-conf.ts";
 import { loadConfigFile } from "../settings/load-file.ts";
 import { configFileVariable } from "../settings/read-settings.ts";
 import { settings } from "../settings/table.ts";
-import { advancedHeading } from "./help-headings.ts";
+import { advancedHeading } from "./help.ts";
 import { normalizeArguments } from "./normalize-arguments.ts";
 
 /** The settings that docs/operations/production.md uses, in the order of the help. */

@@ -47,18 +47,30 @@ const commands = [
 ];
 
 for (const command of commands) {
-  test(`kvorum ${command} --help has an example`, async () => {
+  test(`kvorum ${command} --help has an example, and fits into 80 columns`, async () => {
     const { code, stdout, stderr } = await runKvorum([command, "--help"]);
     assert.deepEqual([code, stderr], [0, ""]);
     assert.match(stdout, new RegExp(`^Usage: kvorum ${command}`));
     assert.match(stdout, /\nExamples?:\n {2}.*kvorum/);
+    assert.doesNotMatch(stdout, /.{81}/);
   });
 }
+
+test("the help of nested commands fits into 80 columns", async () => {
+  const nested = "config check,member add,member remove,shard split,shard merge,shard rebalance";
+  for (const command of nested.split(",")) {
+    const { stdout } = await runKvorum([...command.split(" "), "--help"]);
+    assert.match(stdout, new RegExp(`^Usage: kvorum ${command}`));
+    assert.doesNotMatch(stdout, /.{81}/);
+  }
+});
 
 test("kvorum --help lists every command, and --version prints the version", async () => {
   const { code, stdout } = await runKvorum(["--help"]);
   assert.equal(code, 0);
   for (const command of commands) assert.match(stdout, new RegExp(`^  ${command} `, "m"));
+  assert.match(stdout, /\n\nMigrate:\n {2}import /);
+  assert.doesNotMatch(stdout, /.{81}|Commands:/);
   assert.match((await runKvorum(["--version"])).stdout, /^\d+\.\d+\.\d+\n$/);
 });
 

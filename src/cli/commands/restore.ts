@@ -53,8 +53,7 @@ export function addRestoreCommand(program: Command): void {
 }
 
 const examples = `
-The source is a backup, or a directory or S3 folder, whose newest backup is used. With --until or --before, it is the
-data directory of a stopped member, or a backup directory with an archived log.
+The source is a backup, or a directory or S3 folder, whose newest backup is used. With --until or --before, it is the data directory of a stopped member, or a backup directory with an archived log.
 For a sharded cluster, specify the name that was given to kvorum backup, or a directory with the backups of all shards.
 
 Examples:

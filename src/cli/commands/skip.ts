@@ -34,8 +34,7 @@ export function addSkipCommand(program: Command): void {
 }
 
 const help = `
-A member that cannot apply an entry prints these numbers when it exits. Run the same command on the
-data directory of every member, including learners and replicas, before you start any of them.
+A member that cannot apply an entry prints these numbers when it exits. Run the same command on the data directory of every member, including learners and replicas, before you start any of them.
 
 Example:
   kvorum skip --data ./kvorum-data/n1 --entry 4711 --term 3 --command 2`;

@@ -10,7 +10,7 @@ import type { MemberRole } from "../../supervisor/member-config.ts";
 import { type OpenPort, portsMessage, recordingPorts } from "../cluster/open-ports.ts";
 import { exitSoon, onStopSignals } from "../cluster/stop-signals.ts";
 import { exitCodeOf, exitCodes } from "../failure.ts";
-import { advancedHeading } from "../help-headings.ts";
+import { advancedHeading } from "../help.ts";
 import { banner, ownCommand } from "../print/banner.ts";
 import { colorsFor, ignoreOutputErrors } from "../print/output.ts";
 

@@ -1,0 +1,53 @@
+import { type AddHelpTextPosition, Command, Help } from "commander";
+
+/** The heading in the help for options that most clusters do not need. */
+export const advancedHeading = "Advanced options:";
+
+const columns = 80;
+/** A longer option has a line of its own, so that the descriptions of all others keep enough space. */
+const termColumnsMax = 24;
+
+/** A command whose help, and that of its subcommands, fits into 80 columns. */
+export class NarrowCommand extends Command {
+  override createCommand(name?: string): Command {
+    return new NarrowCommand(name);
+  }
+
+  override createHelp(): Help {
+    return new NarrowHelp();
+  }
+
+  override addHelpText(
+    position: AddHelpTextPosition,
+    text: Parameters<Command["addHelpText"]>[1] | string,
+  ): this {
+    if (typeof text !== "string") return super.addHelpText(position, text);
+    return super.addHelpText(position, text.split("\n").map(wrapLine).join("\n"));
+  }
+}
+
+class NarrowHelp extends Help {
+  override helpWidth: number = columns;
+
+  override subcommandTerm(command: Command): string {
+    return command.name();
+  }
+
+  override padWidth(command: Command, helper: Help): number {
+    return Math.min(super.padWidth(command, helper), termColumnsMax);
+  }
+
+  override formatItem(term: string, termWidth: number, description: string, helper: Help): string {
+    if (term.length <= termWidth || description === "")
+      return super.formatItem(term, termWidth, description, helper);
+    return `  ${term}\n${super.formatItem("", termWidth, description, helper)}`;
+  }
+}
+
+/** Wraps a paragraph. An indented line is an example, and stays valid in a shell. */
+function wrapLine(line: string): string {
+  if (line.length <= columns) return line;
+  const help = new Help();
+  if (!line.startsWith(" ")) return help.boxWrap(line, columns);
+  return `  ${help.boxWrap(line.trim(), columns - 6).replaceAll("\n", " \\\n    ")}`;
+}
