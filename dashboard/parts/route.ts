@@ -72,11 +72,27 @@ export function queueUrl(db: number, key?: Bytes): string {
   return keyUrl(db, key).replace("#keys", "#queues");
 }
 
+/** The URL of a queue with the jobs in one state: #queues/DB/KEY?STATE, followed by =GROUP if the queue has groups. */
+export function jobsUrl(db: number, key: Bytes, state: string, group: Bytes | undefined): string {
+  return `${queueUrl(db, key)}?${state}${group === undefined ? "" : `=${percentEncoded(group)}`}`;
+}
+
+/** The inverse of `queueUrl` and `jobsUrl`. */
+export function parseQueueUrl(
+  hash: string,
+): ReturnType<typeof parseKeyUrl> & Record<"state" | "group", Bytes | undefined> {
+  const [, path = hash, state, group] = /^(.*)\?(waiting|delayed|running|dead)(?:=(.*))?$/s.exec(hash) ?? [];
+  return { ...parseKeyUrl(path), state, group: group && percentDecoded(group) };
+}
+
 /** The inverse of `keyUrl`, `memoryUrl` and `queueUrl`. Any other fragment selects database 0. */
 export function parseKeyUrl(hash: string): { readonly db: number; readonly key: Bytes | undefined } {
   const [, db = 0, key] = /^#\w+\/(\d{1,10})(?:\/(.*))?$/s.exec(hash) ?? [];
-  const decoded = key && encode(key).replace(/%([\da-f]{2})/gi, (_, digits: string) => byteOf(digits));
-  return { db: Number(db), key: decoded };
+  return { db: Number(db), key: key && percentDecoded(key) };
+}
+
+function percentDecoded(text: string): Bytes {
+  return encode(text).replace(/%([\da-f]{2})/gi, (_, digits: string) => byteOf(digits));
 }
 
 function percentEncoded(name: Bytes): string {

@@ -1,4 +1,10 @@
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
+import { JobStatus } from "../bulk/job-status.tsx";
+import { count } from "../parts/format.ts";
+import { useRetained } from "../parts/retained.ts";
+import { useUnloadGuard } from "../parts/route.ts";
+import { useSignal } from "../parts/signal.ts";
+import { type LetterAction, LetterSweep } from "./letter-sweep.ts";
 import { StreamId } from "../keys/elements.tsx";
 import { type Bytes, label, preview, shortLabel } from "../parts/bytes.ts";
 import { Action, Pager } from "../parts/controls.tsx";
@@ -14,26 +20,57 @@ const pageRows = 20;
 interface DeadLettersProps {
   readonly db: number;
   readonly queue: Bytes;
+  /** Undefined for all groups. */
+  readonly group: Bytes | undefined;
   readonly changed: () => void;
 }
 
 /** Lists the dead letters of a queue, newest first, and retries or deletes them. */
-export function DeadLetters({ db, queue, changed }: DeadLettersProps) {
+export function DeadLetters({ db, queue, group, changed }: DeadLettersProps) {
   const [cursors, setCursors] = useState<readonly string[]>([]);
-  const [request, ask] = useState<readonly ["Retry" | "Delete", DeadLetter]>();
+  const [request, ask] = useState<readonly [LetterAction, DeadLetter]>();
+  const [sweepRequest, askSweep] = useState<readonly [LetterAction, lastId: string]>();
+  const [sweep, setSweep] = useRetained<LetterSweep | undefined>(`sweep ${db} ${queue}`, undefined);
   const { data, error, reload } = useLoad(
-    () => readDeadLetters(db, queue, cursors.at(-1) ?? "+", pageRows + 1),
+    () => readDeadLetters({ db, queue, group }, cursors.at(-1) ?? "+", pageRows),
     [cursors],
     pollIntervalMs,
   );
   const [action, letter] = request ?? [];
+  const scope = group === undefined ? "all groups" : `the group ${shortLabel(group)}`;
+  // Only the first page has the newest letter.
+  const newest = cursors.length === 0 ? (data?.rows[0]?.id ?? data?.next) : undefined;
   return (
     <section class="panel">
-      <h2>Dead letters</h2>
-      <p class="remark">Jobs whose last attempt has failed.</p>
+      <div class="title">
+        <div>
+          <h2>Dead letters</h2>
+          <p class="remark">Jobs of {scope} whose last attempt has failed.</p>
+        </div>
+        <div class="toolbar">
+          {(["Retry", "Delete"] as const).map((each) => (
+            <button
+              {...{ key: each, type: "button", class: each === "Delete" ? "risky" : "" }}
+              disabled={newest === undefined || sweep?.status === "running"}
+              onClick={() => askSweep([each, newest!])}
+            >
+              {each} all
+            </button>
+          ))}
+        </div>
+      </div>
+      {sweep && (
+        <SweepStatus
+          sweep={sweep}
+          settled={() => {
+            reload();
+            changed();
+          }}
+        />
+      )}
       <Failed error={error} />
       <Table
-        {...{ rows: data?.slice(0, pageRows), error, empty: "There are no dead letters." }}
+        {...{ rows: data?.rows, error, empty: data?.next ? "None was found yet. Select Next to continue." : "There are no dead letters." }}
         keyOf={({ id }) => id}
         columns={[
           { name: "Dead letter", isTitle: true, cell: ({ id }) => <StreamId id={id} /> },
@@ -48,7 +85,26 @@ export function DeadLetters({ db, queue, changed }: DeadLettersProps) {
           </>
         )}
       />
-      <Pager cursors={cursors} next={data?.[pageRows]?.id} move={setCursors} />
+      <Pager cursors={cursors} next={data?.next} move={setCursors} />
+      {sweepRequest && (
+        <Dialog
+          {...{ action: `${sweepRequest[0]} all`, isDangerous: sweepRequest[0] === "Delete" }}
+          title={`${sweepRequest[0]} the dead letters of ${scope}?`}
+          close={() => askSweep(undefined)}
+          act={() => {
+            const started = new LetterSweep(sweepRequest[0], { db, queue, group, lastId: sweepRequest[1] });
+            void started.run();
+            setSweep(started);
+          }}
+        >
+          <p>
+            {sweepRequest[0] === "Retry"
+              ? "Each job runs again from its first attempt, only for its own group. If its last transaction was partly executed, those writes are repeated."
+              : "The dead letters and their payloads will be permanently deleted."}{" "}
+            This includes all pages, but no letter that arrives later.
+          </p>
+        </Dialog>
+      )}
       {action && letter && (
         <Dialog
           {...{ action, isDangerous: action === "Delete", close: () => ask(undefined) }}
@@ -73,6 +129,25 @@ export function DeadLetters({ db, queue, changed }: DeadLettersProps) {
         </Dialog>
       )}
     </section>
+  );
+}
+
+function SweepStatus({ sweep, settled }: { readonly sweep: LetterSweep; readonly settled: () => void }) {
+  const { action, done, refused, status } = useSignal(sweep);
+  useUnloadGuard(status === "running");
+  useEffect(settled, [sweep, status]);
+  return (
+    <>
+      <JobStatus job={sweep}>
+        {action === "Retry" ? "Retried" : "Deleted"} {count(done, "dead letter")}
+        {status === "complete" ? "." : " so far."}
+      </JobStatus>
+      {[...refused].map(([reason, letters]) => (
+        <p key={reason} class="notice">
+          {count(letters, "dead letter")} could not be retried: {reason}
+        </p>
+      ))}
+    </>
   );
 }
 

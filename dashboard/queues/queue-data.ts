@@ -38,16 +38,23 @@ if isJob or redis.call('EXISTS', KEYS[2]) == 1 or (not first and #names > 0) the
   return { redis.call('XLEN', KEYS[1]), names }
 end`;
 
-/** Returns up to ARGV[2] entries from the ID ARGV[1] down, with long values truncated. */
-const pageSource = `
-local page, from = {}, ARGV[1]
-while #page < tonumber(ARGV[2]) do
+/**
+ * Returns up to ARGV[2] entries from the ID ARGV[1] down, with long values truncated, and the ID at which to continue. With
+ * ARGV[3], it returns only those of that group, and may end the page early.
+ */
+const pageSource = `${queueFunctions}
+local page, from, budget = {}, ARGV[1], 10000
+while true do
   local entry = redis.call('XREVRANGE', KEYS[1], from, '-', 'COUNT', 1)[1]
-  if not entry then break end
-  for i, text in ipairs(entry[2]) do entry[2][i] = string.sub(text, 1, 16384) end
-  page[#page + 1], from = entry, '(' .. entry[1]
-end
-return page`;
+  if not entry then return { page } end
+  local isWanted = not ARGV[3] or field(entry, 'group') == ARGV[3]
+  if budget <= 0 or (isWanted and #page == tonumber(ARGV[2])) then return { page, entry[1] } end
+  if isWanted then
+    for i, text in ipairs(entry[2]) do entry[2][i] = string.sub(text, 1, 16384) end
+    page[#page + 1] = entry
+  end
+  from, budget = '(' .. entry[1], budget - costOf(entry)
+end`;
 
 /** Finds the queues of a database among about `keysMax` keys. */
 export async function findQueues(
@@ -91,20 +98,21 @@ export async function readGroups(db: number, queue: Bytes, callsMax: number): Pr
   return rows;
 }
 
-/** Reads up to `count` dead letters, newest first, starting at the ID `from`. */
+/** Reads up to `count` dead letters of one group or of all, newest first, starting at the ID `from`. */
 export async function readDeadLetters(
-  db: number,
-  queue: Bytes,
+  { db, queue, group }: { readonly db: number; readonly queue: Bytes; readonly group: Bytes | undefined },
   from: string,
   count: number,
-): Promise<readonly DeadLetter[]> {
-  const page = await call(cluster.base, db, "EVAL_RO", pageSource, 1, sibling(queue, "dead"), from, count);
-  return items(page)
+): Promise<{ readonly rows: readonly DeadLetter[]; readonly next: string | undefined }> {
+  const words = [sibling(queue, "dead"), from, count, ...(group === undefined ? [] : [wire(group)])];
+  const [page, next] = items(await call(cluster.base, db, "EVAL_RO", pageSource, 1, ...words));
+  const rows = items(page)
     .map(items)
     .map(([id, texts]) => ({
       id: shown(id),
       fields: Object.fromEntries(pairs(texts).map(([name, value]) => [shown(name), bytesOf(value)])),
     }));
+  return { rows, next: next === undefined ? undefined : shown(next) };
 }
 
 export async function retryDeadLetter(db: number, queue: Bytes, id: string): Promise<void> {
@@ -121,6 +129,6 @@ function inspection(key: Bytes): Argument[] {
   return ["EVAL_RO", inspectSource, 2, wire(key), sibling(key, "dead")];
 }
 
-function sibling(key: Bytes, role: Bytes): Argument {
+export function sibling(key: Bytes, role: Bytes): Argument {
   return wire(key + siblingSuffixOf(key, role));
 }

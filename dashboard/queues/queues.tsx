@@ -6,10 +6,12 @@ import { Failed } from "../parts/failed.tsx";
 import { count, duration, number } from "../parts/format.ts";
 import { useLoad } from "../parts/load.ts";
 import { useRetained } from "../parts/retained.ts";
-import { keyUrl, parseKeyUrl, queueUrl, useHash } from "../parts/route.ts";
+import { jobsUrl, keyUrl, parseQueueUrl, queueUrl, useHash } from "../parts/route.ts";
 import { type Column, Table } from "../parts/table.tsx";
 import { Wrapped } from "../parts/wrapped.tsx";
 import { DeadLetters } from "./dead-letters.tsx";
+import { JobList } from "./job-list.tsx";
+import type { JobState } from "./job-pages.ts";
 import { findQueues, type GroupRow, isQueue, readGroups } from "./queue-data.ts";
 
 const pollIntervalMs = 3_000;
@@ -19,9 +21,9 @@ const firstKeysMax = 2_000_000;
 /** The requests per poll and group, each of which counts about 1,000 new jobs: in the list, and for a single queue. */
 const [listCallsMax, queueCallsMax] = [5, 100];
 
-/** Shows the job queues of a database, or one of them with its dead letters. */
+/** Shows the job queues of a database, or one of them with a list of its jobs or dead letters. */
 export function QueuesPage() {
-  const { db, key } = parseKeyUrl(useHash());
+  const { db, key } = parseQueueUrl(useHash());
   return key === undefined ? <Queues key={db} db={db} /> : <Queue key={`${db} ${key}`} db={db} name={key} />;
 }
 
@@ -83,7 +85,7 @@ function Queues({ db }: { readonly db: number }) {
             cell: ({ queue }) => <a href={queueUrl(db, queue)}>{shortLabel(queue)}</a>,
           },
           { name: "Group", width: 20, cell: groupLabel },
-          ...countColumns,
+          ...countColumns(db),
         ]}
       />
       <Pager cursors={offsets} next={next < (matches?.length ?? 0) ? next : undefined} move={setOffsets} />
@@ -100,6 +102,8 @@ function Queues({ db }: { readonly db: number }) {
 }
 
 function Queue({ db, name }: { readonly db: number; readonly name: Bytes }) {
+  const hash = useHash();
+  const { state = "dead", group } = parseQueueUrl(hash);
   const {
     data: rows,
     error,
@@ -122,10 +126,14 @@ function Queue({ db, name }: { readonly db: number; readonly name: Bytes }) {
         <Failed error={error} />
         <Table
           {...{ rows, error, keyOf, empty: `This key is not a queue in database ${db}.` }}
-          columns={[{ name: "Group", isTitle: true, width: 40, cell: groupLabel }, ...countColumns]}
+          columns={[{ name: "Group", isTitle: true, width: 40, cell: groupLabel }, ...countColumns(db)]}
         />
       </section>
-      <DeadLetters db={db} queue={name} changed={reload} />
+      {state === "dead" ? (
+        <DeadLetters key={hash} {...{ db, group }} queue={name} changed={reload} />
+      ) : (
+        <JobList key={hash} {...{ db, group }} queue={name} state={state as JobState} />
+      )}
     </>
   );
 }
@@ -137,14 +145,14 @@ const states = [
   ["Dead", "dead", "hasMoreDead"],
 ] as const;
 
-const countColumns: readonly Column<GroupRow>[] = [
+const countColumns = (db: number): readonly Column<GroupRow>[] => [
   ...states.map(([name, state, lowerBound]) => ({
     ...{ name, isNumber: true },
     cell: (row: GroupRow) => (
-      <span class={`jobs ${row.counts[state] > 0 ? state : ""}`}>
+      <a class={`jobs ${row.counts[state] > 0 ? state : ""}`} href={jobsUrl(db, row.queue, state, row.group)}>
         {number(row.counts[state])}
         {lowerBound && row[lowerBound] && "+"}
-      </span>
+      </a>
     ),
   })),
   {

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { KvClient } from "../../src/client/index.ts";
+import { siblingSuffixOf } from "../../src/protocol/sibling-suffix.ts";
 import { startWorker } from "../client/workers.ts";
 import { program } from "../support/browser.ts";
 import { Dashboard } from "../support/dashboard.ts";
@@ -32,7 +33,7 @@ test("a queue shows its counts and dead letters, which can be retried and delete
   await ui.visit("#keys");
   await ui.openView("Queues");
   await showsCounts("billing", "1 0 0 0");
-  assert.deepEqual(await page.getByRole("table").getByRole("link").allInnerTexts(), [name, name]);
+  assert.deepEqual(await page.locator("td.heading a").allInnerTexts(), [name, name]);
   assert.match(String(await ui.row("billing").textContent()), /\d m?s$/);
   await page.getByRole("link", { name }).first().click();
   await until(async () => (await page.locator(".jobs").allInnerTexts()).join(" ") === "1 0 0 0 1 1 0 2", 50);
@@ -59,3 +60,84 @@ test("a queue shows its counts and dead letters, which can be retried and delete
   await page.getByRole("link", { name: "stream" }).click();
   await page.getByRole("link", { name: "job queue" }).waitFor();
 });
+
+test("each count links to its jobs, and a running job shows its worker and attempt", program, async () => {
+  const { page } = ui;
+  await using client = new KvClient(`127.0.0.1:${ui.node.port}`);
+  const [name, group] = ["what?dead", "a=b/c"];
+  const jobs = client.jobs<string>(name);
+  const running = await jobs.add("<i>slow</i>");
+  await jobs.add("scheduled", { delay: 3_600_000 });
+  await client.call("XGROUP", "CREATE", name, group, "0");
+  await client.call("XREADGROUP", "GROUP", group, "worker-7", "STREAMS", name, ">");
+  await client.call("XCLAIM", name, group, "worker-7", 0, running, "RETRYCOUNT", 3);
+  const [, [scheduled]] = (await client.call("XRANGE", name, "-", "+")) as [unknown, [string]];
+  await client.call("XCLAIM", name, group, "kvorum:delayed", 0, scheduled, "RETRYCOUNT", 2);
+  await client.call(
+    "ZADD",
+    `${name}${siblingSuffixOf(name, `delayed:${group}`)}`,
+    Date.now() + 7_230_000,
+    scheduled,
+  );
+  for (let i = 0; i < 25; i++) await jobs.add(`job ${i}`);
+  await jobs.add("unread", { delay: 3_630_000 });
+
+  const list = page.locator("section", { has: page.getByRole("heading", { name: / jobs$/ }) });
+  const shows = (expected: readonly string[]): Promise<void> =>
+    until(async () => {
+      const rows = await list.locator("tbody tr").allInnerTexts();
+      return (
+        rows.length === expected.length &&
+        rows.every((row, i) => row.replace(/\s+/g, " ").endsWith(expected[i]!))
+      );
+    }, 50);
+  await ui.visit("#queues");
+  await ui.row(name).locator(".jobs.running").click();
+  await shows(['worker-7 3 "<i>slow</i>"']);
+  await page.locator(".jobs.delayed").click();
+  await shows([' 2 "scheduled"', ' 0 "unread"']);
+  await page.locator(".jobs.waiting").click();
+  const waiting = Array.from({ length: 25 }, (_, i) => ` 0 "job ${i}"`);
+  await shows(waiting.slice(0, 20));
+  await ui.button("Next").click();
+  await shows(waiting.slice(20));
+});
+
+test(
+  "one confirmation retries 1,000 dead letters, and another deletes those of one group",
+  program,
+  async () => {
+    const { page } = ui;
+    await using client = new KvClient(`127.0.0.1:${ui.node.port}`);
+    const jobs = client.jobs<number>("bulk");
+    const dead = `bulk${siblingSuffixOf("bulk", "dead")}`;
+    await Promise.all(Array.from({ length: 1_000 }, (_, i) => jobs.add(i)));
+    {
+      await using _ = startWorker(client, "bulk", () => Promise.reject(new Error("down")), {
+        backoff: [],
+        concurrency: 50,
+      });
+      await until(async () => (await jobs.deadLetters.size()) === 1_000);
+    }
+    for (const group of ["gone", "other", "other"])
+      await client.call("XADD", dead, "*", "job", "1-1", "group", group, "payload", "1");
+
+    await ui.visit("#queues/0/bulk");
+    await ui.button("Retry all").click();
+    await ui.confirm("Retry all");
+    await page.getByText("Retried 1,000 dead letters.").waitFor();
+    await page
+      .getByText("3 dead letters could not be retried: the group of the dead letter no longer exists")
+      .waitFor();
+    assert.deepEqual(await jobs.counts("g"), { waiting: 1_000, delayed: 0, running: 0, dead: 0 });
+
+    await client.call("XGROUP", "CREATE", "bulk", "other", "$");
+    await page.locator(".jobs.dead").click();
+    await page.getByText("Jobs of the group other").waitFor();
+    await ui.button("Delete all").click();
+    await ui.confirm("Delete all");
+    await page.getByText("Deleted 2 dead letters.").waitFor();
+    await page.getByText("There are no dead letters.").waitFor();
+    assert.equal(await jobs.deadLetters.size(), 1);
+  },
+);
