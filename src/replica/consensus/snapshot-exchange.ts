@@ -3,6 +3,7 @@ import { limits } from "../../base/limits.ts";
 import type { DataDirectory } from "../../log/directory/data-directory.ts";
 import type { Wal } from "../../log/wal/wal.ts";
 import type { Peers } from "../../peers/contract.ts";
+import type { SnapshotPiece } from "../../peers/message.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Logger } from "../../platform/logger.ts";
 import type { InstallSnapshot } from "../../raft/message.ts";
@@ -10,8 +11,13 @@ import type { RawNode } from "../../raft/raw-node.ts";
 import type { Snapshot } from "../../raft/types.ts";
 import { SnapshotReceiver } from "../snapshots/snapshot-receiver.ts";
 import { SnapshotSender } from "../snapshots/snapshot-sender.ts";
+import type { ReplicationStats } from "../stats.ts";
 import type { SnapshotInstaller } from "./host.ts";
 import type { StoredLog } from "./log-view.ts";
+import type { Roster } from "./roster.ts";
+
+/** A transfer counts as stalled when no chunk has arrived for this long. */
+const transferIdleMs = 2_000;
 
 export interface SnapshotExchangeParts {
   readonly node: RawNode;
@@ -20,6 +26,7 @@ export interface SnapshotExchangeParts {
   readonly directory: DataDirectory;
   readonly peers: Peers;
   readonly installer: SnapshotInstaller;
+  readonly roster: Pick<Roster, "nowMs">;
   /** Bytes of snapshot data per message. */
   readonly pieceBytes: number;
   readonly clock: Clock;
@@ -38,6 +45,8 @@ export interface SnapshotExchangeParts {
 export class SnapshotExchange {
   readonly sender: SnapshotSender;
   readonly receiver: SnapshotReceiver;
+  /** The number of snapshots that were sent on request, to members that may have all entries. */
+  requested = 0;
   readonly #parts: SnapshotExchangeParts;
   /**
    * Why a received snapshot is being loaded: to replace the log and the state ("install"), or only the state
@@ -45,6 +54,9 @@ export class SnapshotExchange {
    */
   #loading: "install" | "repair" | undefined;
   #isClosed = false;
+  /** When the last chunk of a snapshot arrived, and the first one, by `Roster.nowMs`. */
+  #chunkReceivedMs = Number.NEGATIVE_INFINITY;
+  #transferBeganMs = 0;
 
   constructor(parts: SnapshotExchangeParts) {
     const { node, directory, peers, installer, pieceBytes, clock, logger, input } = parts;
@@ -63,6 +75,34 @@ export class SnapshotExchange {
 
   get isLoading(): boolean {
     return this.#loading !== undefined;
+  }
+
+  get isReceiving(): boolean {
+    return this.receiver.isReceiving && this.#parts.roster.nowMs < this.#chunkReceivedMs + transferIdleMs;
+  }
+
+  get stats(): Pick<ReplicationStats, "sentSnapshots" | "missedLogs" | "syncMs" | "transfer"> {
+    const { sender, receiver, isReceiving } = this;
+    const { nowMs } = this.#parts.roster;
+    return {
+      sentSnapshots: sender.count,
+      missedLogs: sender.count - this.requested,
+      syncMs: isReceiving || this.isLoading ? nowMs - this.#transferBeganMs : undefined,
+      transfer: isReceiving ? { ...receiver.progress, silentMs: nowMs - this.#chunkReceivedMs } : undefined,
+    };
+  }
+
+  received(piece: SnapshotPiece): void {
+    const { node, roster } = this.#parts;
+    if (!this.isReceiving && !this.isLoading) this.#transferBeganMs = roster.nowMs;
+    this.#chunkReceivedMs = roster.nowMs;
+    this.receiver.received(piece, node.term);
+  }
+
+  /** Deletes a partial snapshot after so much silence that its sender has abandoned the transfer. */
+  discardAbandoned(): void {
+    if (this.#parts.roster.nowMs > this.#chunkReceivedMs + 2 * limits.snapshotSilenceMsMax)
+      this.receiver.discard();
   }
 
   /**
