@@ -30,7 +30,7 @@ export function updateTables(manual: string, { rows }: Results): string {
   });
 }
 
-/** Formats all metrics as lines for the first table of results.md. */
+/** Formats all metrics as the lines of one table. */
 export function metricLines({ rows }: Results): string {
   const lines = rows.flatMap((row) => {
     const inColumns = row.figures.flatMap((figure) => relatedOf(row, figure, columns));
