@@ -8,21 +8,12 @@ const mix = "default 10 % SET, all members throughput";
 
 /** The metrics of the README's table, by section. The manual shows each of them too. */
 export const headline: Readonly<Record<string, readonly Selection[]>> = {
-  "One node in memory": [
-    ["memory-p1", "SET throughput", "`SET`", "Redis"],
-    ["memory-p16", "SET throughput", "`SET` in pipelines of 16", "Redis"],
-    ["memory-per-key", "10 M keys", "Memory per key, 10 million keys", "Redis"],
-  ],
+  "One node in memory": [["memory-p1", "SET throughput", "`SET`", "Redis"]],
   "Three durable nodes": [
     ["durable-mix-5ms", mix, "90 % `GET` and 10 % `SET`, 5 ms per disk sync", durableRedis],
     ["durable-mix", mix, "90 % `GET` and 10 % `SET`, fast local disk", durableRedis],
-    ["cold-start", "first seconds throughput", "The same in the first 12 s after startup", durableRedis],
-    ["reads", "default GET, follower, c50 throughput", "Only `GET`, at a follower", "One Redis in memory"],
-    ["jobs", "jobs throughput", "BullMQ jobs", durableRedis],
     ["etcd-api", "put throughput", "etcd put", "Three members of etcd"],
     ["failover-kill", "p50", "Median pause after the leader is killed", "etcd"],
-    ["failover-cut", "p50", "Median pause after the leader is partitioned", ""],
-    ["idle", "memory", "Memory of an idle member", "etcd"],
   ],
 };
 
