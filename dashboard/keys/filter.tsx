@@ -15,7 +15,10 @@ export function FilterView({ db, name, version }: ContentProps) {
   const [item, setItem] = useState<Bytes>("");
   const info = useLoad(async () => [fields(await call(cluster.base, db, "BF.INFO", wire(name)))], [version]);
   const test = useLoad(
-    async () => ({ item, exists: item !== "" && (await call(cluster.base, db, "BF.EXISTS", wire(name), wire(item))) }),
+    async () => ({
+      item,
+      exists: item !== "" && (await call(cluster.base, db, "BF.EXISTS", wire(name), wire(item))),
+    }),
     [version, item],
   );
   const column = (title: string, field: string) => ({

@@ -5,7 +5,11 @@ export const documentType = "ReJSON-RL";
 /** The reply of TYPE for a Bloom filter. */
 export const filterType = "MBbloom--";
 
-const labels: Readonly<Record<string, string>> = { [documentType]: "json", [filterType]: "bloom", none: "gone" };
+const labels: Readonly<Record<string, string>> = {
+  [documentType]: "json",
+  [filterType]: "bloom",
+  none: "gone",
+};
 
 /** Returns the name under which a reply of TYPE is shown. */
 export function typeLabel(type: string): string {
