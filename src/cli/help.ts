@@ -27,10 +27,13 @@ export class NarrowCommand extends Command {
 }
 
 class NarrowHelp extends Help {
-  override helpWidth: number = columns;
+  override prepareContext({ helpWidth = columns }: { helpWidth?: number }): void {
+    this.helpWidth = Math.min(helpWidth, columns);
+  }
 
+  /** The long list of top-level commands has only their names. */
   override subcommandTerm(command: Command): string {
-    return command.name();
+    return command.parent?.parent ? super.subcommandTerm(command) : command.name();
   }
 
   override padWidth(command: Command, helper: Help): number {
@@ -49,5 +52,8 @@ function wrapLine(line: string): string {
   if (line.length <= columns) return line;
   const help = new Help();
   if (!line.startsWith(" ")) return help.boxWrap(line, columns);
-  return `  ${help.boxWrap(line.trim(), columns - 6).replaceAll("\n", " \\\n    ")}`;
+  // An option stays on the line of its value.
+  const words = line.trim().replace(/(--\S+) (?!-)/g, "$1\0");
+  const wrapped = help.boxWrap(words, columns - 6).replaceAll("\0", " ");
+  return `  ${wrapped.replaceAll("\n", " \\\n    ")}`;
 }
