@@ -1,17 +1,15 @@
 import { useEffect, useState } from "preact/hooks";
 import { JobStatus } from "../bulk/job-status.tsx";
-import { count } from "../parts/format.ts";
-import { useRetained } from "../parts/retained.ts";
-import { useUnloadGuard } from "../parts/route.ts";
-import { useSignal } from "../parts/signal.ts";
-import { type LetterAction, LetterSweep } from "./letter-sweep.ts";
 import { StreamId } from "../keys/elements.tsx";
 import { type Bytes, label, preview, shortLabel } from "../parts/bytes.ts";
 import { Action, Pager } from "../parts/controls.tsx";
 import { Dialog } from "../parts/dialog.tsx";
 import { Failed } from "../parts/failed.tsx";
+import { count } from "../parts/format.ts";
 import { useLoad } from "../parts/load.ts";
+import { useSignal } from "../parts/signal.ts";
 import { Table } from "../parts/table.tsx";
+import { type LetterAction, LetterSweep, sweeps } from "./letter-sweep.ts";
 import { type DeadLetter, deleteDeadLetter, readDeadLetters, retryDeadLetter } from "./queue-data.ts";
 
 const pollIntervalMs = 3_000;
@@ -30,16 +28,19 @@ export function DeadLetters({ db, queue, group, changed }: DeadLettersProps) {
   const [cursors, setCursors] = useState<readonly string[]>([]);
   const [request, ask] = useState<readonly [LetterAction, DeadLetter]>();
   const [sweepRequest, askSweep] = useState<readonly [LetterAction, lastId: string]>();
-  const [sweep, setSweep] = useRetained<LetterSweep | undefined>(`sweep ${db} ${queue}`, undefined);
+  const { latest, isRunning } = useSignal(sweeps);
   const { data, error, reload } = useLoad(
-    () => readDeadLetters({ db, queue, group }, cursors.at(-1) ?? "+", pageRows),
+    async () => {
+      const page = await readDeadLetters({ db, queue, group }, cursors.at(-1) ?? "+", pageRows);
+      // Only the first page has the newest letter.
+      return { ...page, newest: cursors.length === 0 ? (page.rows[0]?.id ?? page.next) : undefined };
+    },
     [cursors],
     pollIntervalMs,
   );
   const [action, letter] = request ?? [];
-  const scope = group === undefined ? "all groups" : `the group ${shortLabel(group)}`;
-  // Only the first page has the newest letter.
-  const newest = cursors.length === 0 ? (data?.rows[0]?.id ?? data?.next) : undefined;
+  const scope = scopeOf(group);
+  const newest = data?.newest;
   return (
     <section class="panel">
       <div class="title">
@@ -51,7 +52,7 @@ export function DeadLetters({ db, queue, group, changed }: DeadLettersProps) {
           {(["Retry", "Delete"] as const).map((each) => (
             <button
               {...{ key: each, type: "button", class: each === "Delete" ? "risky" : "" }}
-              disabled={newest === undefined || sweep?.status === "running"}
+              disabled={newest === undefined || isRunning}
               onClick={() => askSweep([each, newest!])}
             >
               {each} all
@@ -59,9 +60,9 @@ export function DeadLetters({ db, queue, group, changed }: DeadLettersProps) {
           ))}
         </div>
       </div>
-      {sweep && (
+      {latest?.db === db && latest.letters.queue === queue && (
         <SweepStatus
-          sweep={sweep}
+          sweep={latest}
           settled={() => {
             reload();
             changed();
@@ -70,7 +71,13 @@ export function DeadLetters({ db, queue, group, changed }: DeadLettersProps) {
       )}
       <Failed error={error} />
       <Table
-        {...{ rows: data?.rows, error, empty: data?.next ? "None was found yet. Select Next to continue." : "There are no dead letters." }}
+        {...{
+          rows: data?.rows,
+          error,
+          empty: data?.next
+            ? "None has been found yet. Select Next to continue."
+            : "There are no dead letters.",
+        }}
         keyOf={({ id }) => id}
         columns={[
           { name: "Dead letter", isTitle: true, cell: ({ id }) => <StreamId id={id} /> },
@@ -91,11 +98,9 @@ export function DeadLetters({ db, queue, group, changed }: DeadLettersProps) {
           {...{ action: `${sweepRequest[0]} all`, isDangerous: sweepRequest[0] === "Delete" }}
           title={`${sweepRequest[0]} the dead letters of ${scope}?`}
           close={() => askSweep(undefined)}
-          act={() => {
-            const started = new LetterSweep(sweepRequest[0], { db, queue, group, lastId: sweepRequest[1] });
-            void started.run();
-            setSweep(started);
-          }}
+          act={() =>
+            sweeps.replace(new LetterSweep(sweepRequest[0], { db, queue, group, lastId: sweepRequest[1] }))
+          }
         >
           <p>
             {sweepRequest[0] === "Retry"
@@ -132,19 +137,22 @@ export function DeadLetters({ db, queue, group, changed }: DeadLettersProps) {
   );
 }
 
+function scopeOf(group: Bytes | undefined): string {
+  return group === undefined ? "all groups" : `the group ${shortLabel(group)}`;
+}
+
 function SweepStatus({ sweep, settled }: { readonly sweep: LetterSweep; readonly settled: () => void }) {
-  const { action, done, refused, status } = useSignal(sweep);
-  useUnloadGuard(status === "running");
+  const { action, done, refused, status, letters } = sweep;
   useEffect(settled, [sweep, status]);
   return (
     <>
       <JobStatus job={sweep}>
-        {action === "Retry" ? "Retried" : "Deleted"} {count(done, "dead letter")}
+        {action === "Retry" ? "Retried" : "Deleted"} {count(done, "dead letter")} of {scopeOf(letters.group)}
         {status === "complete" ? "." : " so far."}
       </JobStatus>
-      {[...refused].map(([reason, letters]) => (
+      {[...refused].map(([reason, total]) => (
         <p key={reason} class="notice">
-          {count(letters, "dead letter")} could not be retried: {reason}
+          {count(total, "dead letter")} could not be retried: {reason}
         </p>
       ))}
     </>

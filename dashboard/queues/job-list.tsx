@@ -20,12 +20,17 @@ const timeColumn = (name: string): Column<JobRow> => ({
   cell: ({ dueMs }) => duration(Math.abs(dueMs)),
 });
 
-const views: Readonly<Record<JobState, { readonly title: string; readonly columns: readonly Column<JobRow>[] }>> = {
+const views: Readonly<
+  Record<JobState, { readonly title: string; readonly columns: readonly Column<JobRow>[] }>
+> = {
   waiting: { title: "Waiting jobs", columns: [timeColumn("Waiting for"), attemptsColumn("Failed attempts")] },
   delayed: { title: "Delayed jobs", columns: [timeColumn("Due in"), attemptsColumn("Failed attempts")] },
   running: {
     title: "Running jobs",
-    columns: [{ name: "Worker", width: 30, cell: ({ owner }) => shortLabel(owner) }, attemptsColumn("Attempt")],
+    columns: [
+      { name: "Worker", width: 30, cell: ({ owner }) => shortLabel(owner) },
+      attemptsColumn("Attempt"),
+    ],
   },
 };
 
@@ -33,15 +38,23 @@ const views: Readonly<Record<JobState, { readonly title: string; readonly column
 export function JobList(selection: JobSelection) {
   const { group, state } = selection;
   const [cursors, setCursors] = useState<readonly JobCursor[]>([]);
-  const { data, error } = useLoad(() => readJobs(selection, cursors.at(-1), pageRows), [cursors], pollIntervalMs);
+  const { data, error } = useLoad(
+    () => readJobs(selection, cursors.at(-1), pageRows),
+    [cursors],
+    pollIntervalMs,
+  );
   return (
     <section class="panel">
       <h2>{views[state].title}</h2>
-      {group !== undefined && <p class="remark">Of the group {shortLabel(group)}.</p>}
+      {group !== undefined && <p class="remark">Group: {shortLabel(group)}</p>}
       <Failed error={error} />
       <Table
         {...{ rows: data?.rows, error, keyOf: ({ id }: JobRow) => id }}
-        empty={data?.next === undefined ? `There are no ${state} jobs.` : "None was found yet. Select Next to continue."}
+        empty={
+          data?.next === undefined
+            ? `There are no ${state} jobs.`
+            : "None has been found yet. Select Next to continue."
+        }
         columns={[
           { name: "Job", isTitle: true, cell: ({ id }) => <StreamId id={id} /> },
           ...views[state].columns,

@@ -24,7 +24,7 @@ export interface JobRow {
   readonly attempts: number;
   /** The time until the job is due. It is negative for a waiting job. */
   readonly dueMs: number;
-  /** The start of the payload. */
+  /** The start of the payload: one byte more than `preview` shows. */
   readonly payload: Bytes;
 }
 
@@ -50,13 +50,16 @@ local stream, schedule, group, state, owner, after = KEYS[1], KEYS[2], ARGV[1], 
 local rows, budget = {}, 500
 local function add(id, entry, attempts, due)
   if state == 'running' or (due > now) == (state == 'delayed') then
-    rows[#rows + 1] = { id, attempts, due - now, string.sub(entry and field(entry, 'payload') or '', 1, 200) }
+    rows[#rows + 1] = { id, attempts, due - now, string.sub(entry and field(entry, 'payload') or '', 1, 401) }
   end
 end
 if owner == '' then
-  for _, each in ipairs(after == '0-0' and groupsOf(stream) or {}) do
-    if each.name == group then after = each.lastId end
+  local groups, lastId = groupsOf(stream)
+  for _, each in ipairs(groups) do
+    if each.name == group then lastId = each.lastId end
   end
+  if not lastId and #groups > 0 then return { '', rows } end
+  if lastId and isAfter(lastId, after) then after = lastId end
   local function visit(entry) add(entry[1], entry, 0, dueTimeOf(entry) or math.min(timeOf(entry[1]), now)) end
   return { scan(stream, after, '+', budget, visit), rows }
 end
@@ -75,7 +78,7 @@ for _, pending in ipairs(redis.call('XPENDING', stream, group, '(' .. after, '+'
 end
 return { '', rows }`;
 
-/** The requests for one page. If they find too few jobs, the page is shorter, and the next one continues the search. */
+/** The maximum number of requests for one page. If they find too few jobs, the page is shorter, and the next one continues the search. */
 const callsMax = 50;
 
 /** Reads up to `count` jobs after a cursor. `next` is undefined after the last one. */

@@ -2,8 +2,10 @@ import { queueFunctions, retrySource } from "../../src/client/jobs/queue-scripts
 import { Job } from "../bulk/job.ts";
 import { type Argument, call, callAll, Failure, isError } from "../cluster/ask.ts";
 import { cluster } from "../cluster/cluster.ts";
+import { login } from "../cluster/login.ts";
 import { batchesOf } from "../keys/scan.ts";
 import { type Bytes, wire } from "../parts/bytes.ts";
+import { Signal } from "../parts/signal.ts";
 import { items, shown } from "../parts/text.ts";
 import { sibling } from "./queue-data.ts";
 
@@ -32,16 +34,16 @@ export class LetterSweep extends Job {
   done = 0;
   /** The number of letters that cannot be retried, by reason. They remain. */
   readonly refused = new Map<string, number>();
-  readonly #letters: Letters;
+  readonly letters: Letters;
 
   constructor(action: LetterAction, letters: Letters) {
     super(letters.db);
     this.action = action;
-    this.#letters = letters;
+    this.letters = letters;
   }
 
   protected async *steps(): AsyncGenerator<void, void> {
-    const { db, queue, group, lastId } = this.#letters;
+    const { db, queue, group, lastId } = this.letters;
     const dead = sibling(queue, "dead");
     const command = (id: string): Argument[] =>
       this.action === "Retry" ? ["EVAL", retrySource, 2, wire(queue), dead, id] : ["XDEL", dead, id];
@@ -50,7 +52,9 @@ export class LetterSweep extends Job {
       const [next, ids] = items(
         await call(cluster.base, db, "EVAL_RO", idsSource, 1, dead, after, lastId, ...filter),
       );
-      for (const batch of batchesOf(items(ids).map(shown), 50)) {
+      const [first, ...others] = items(ids).map(shown);
+      // The first letter is sent alone, so that a missing permission fails one retry halfway and not a whole batch.
+      for (const batch of first === undefined ? [] : [[first], ...batchesOf(others, 50)]) {
         yield;
         const replies = await callAll(cluster.base, db, batch.map(command));
         this.done += replies.filter((reply) => reply === 1).length;
@@ -65,3 +69,28 @@ export class LetterSweep extends Job {
     }
   }
 }
+
+/** The latest sweep. It continues while another view is shown, and only one runs at a time. */
+class Sweeps extends Signal {
+  latest: LetterSweep | undefined;
+
+  constructor() {
+    super();
+    login.onLogout(() => this.replace(undefined));
+  }
+
+  get isRunning(): boolean {
+    return this.latest?.status === "running";
+  }
+
+  /** Stops the latest sweep, and starts `sweep`. */
+  replace(sweep: LetterSweep | undefined): void {
+    this.latest?.stop();
+    this.latest = sweep;
+    sweep?.listen(() => this.changed());
+    void sweep?.run();
+    this.changed();
+  }
+}
+
+export const sweeps = new Sweeps();

@@ -2,20 +2,26 @@ import { useState } from "preact/hooks";
 import { Deletion, deletionForm } from "../bulk/deletion.ts";
 import { login } from "../cluster/login.ts";
 import { drafts } from "../keys/drafts.ts";
+import { shortLabel } from "../parts/bytes.ts";
 import { Dialog } from "../parts/dialog.tsx";
 import { count, number } from "../parts/format.ts";
 import { KeyLink } from "../parts/key-link.tsx";
-import { parseKeyUrl, useHash, useUnloadGuard, viewOf } from "../parts/route.ts";
+import { jobsUrl, parseKeyUrl, parseQueueUrl, useHash, useUnloadGuard, viewOf } from "../parts/route.ts";
 import { useSignal } from "../parts/signal.ts";
+import { sweeps } from "../queues/letter-sweep.ts";
 
-/** Links to the unsaved edits and the unfinished deletion that the current view does not show. */
+/** Links to the unsaved edits and the unfinished bulk actions that the current view does not show. */
 export function UnfinishedWork({ isHidden }: { readonly isHidden: boolean }) {
   const hash = useHash();
   const { all } = useSignal(drafts);
   const { job, isDeleting } = useSignal(deletionForm);
-  useUnloadGuard(all.length > 0 || isDeleting);
+  const { latest: sweep, isRunning: isSweeping } = useSignal(sweeps);
+  useUnloadGuard(all.length > 0 || isDeleting || isSweeping);
   if (isHidden) return null;
   const open = viewOf(hash) === "keys" ? parseKeyUrl(hash) : undefined;
+  const queue = viewOf(hash) === "queues" ? parseQueueUrl(hash) : undefined;
+  const showsSweep =
+    queue?.db === sweep?.db && queue?.key === sweep?.letters.queue && (queue?.state ?? "dead") === "dead";
   const others = all.filter(({ db, name }) => db !== open?.db || name !== open.key);
   return (
     <>
@@ -36,6 +42,14 @@ export function UnfinishedWork({ isHidden }: { readonly isHidden: boolean }) {
           {number(job.deleted)} of {count(job.preview.keys.size, "key")} deleted.
         </p>
       )}
+      {sweep && sweep.status !== "complete" && !showsSweep && (
+        <p class="notice">
+          <a href={jobsUrl(sweep.db, sweep.letters.queue, "dead", sweep.letters.group)}>
+            {sweep.action} all in {shortLabel(sweep.letters.queue)}
+          </a>{" "}
+          is {isSweeping ? "running" : "incomplete"}: {count(sweep.done, "dead letter")} so far.
+        </p>
+      )}
     </>
   );
 }
@@ -45,12 +59,13 @@ export function LogoutButton() {
   const [isConfirming, setConfirming] = useState(false);
   const edits = useSignal(drafts).all.length;
   const { isDeleting } = useSignal(deletionForm);
+  const { latest: sweep, isRunning: isSweeping } = useSignal(sweeps);
   return (
     <>
       <button
         type="button"
         class="quiet"
-        onClick={() => (edits > 0 || isDeleting ? setConfirming(true) : login.end())}
+        onClick={() => (edits > 0 || isDeleting || isSweeping ? setConfirming(true) : login.end())}
       >
         Log out {login.user}
       </button>
@@ -62,6 +77,7 @@ export function LogoutButton() {
         >
           {edits > 0 && <p>{count(edits, "unsaved edit")} will be discarded.</p>}
           {isDeleting && <p>The deletion by pattern will stop before it is complete.</p>}
+          {isSweeping && <p>"{sweep?.action} all" will stop before it has reached every dead letter.</p>}
         </Dialog>
       )}
     </>

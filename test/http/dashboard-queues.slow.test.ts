@@ -101,6 +101,9 @@ test("each count links to its jobs, and a running job shows its worker and attem
   await shows(waiting.slice(0, 20));
   await ui.button("Next").click();
   await shows(waiting.slice(20));
+  // Jobs that the group receives meanwhile leave a later page too.
+  await client.call("XREADGROUP", "GROUP", group, "worker-7", "COUNT", 23, "STREAMS", name, ">");
+  await shows(waiting.slice(23));
 });
 
 test(
@@ -124,8 +127,12 @@ test(
 
     await ui.visit("#queues/0/bulk");
     await ui.button("Retry all").click();
+    await client.call("CLIENT", "PAUSE", 60_000, "WRITE");
     await ui.confirm("Retry all");
-    await page.getByText("Retried 1,000 dead letters.").waitFor();
+    await ui.openView("Keys");
+    await page.getByText("Retry all in bulk is running").getByRole("link").click();
+    await client.call("CLIENT", "UNPAUSE");
+    await page.getByText("Retried 1,000 dead letters of all groups.").waitFor();
     await page
       .getByText("3 dead letters could not be retried: the group of the dead letter no longer exists")
       .waitFor();
@@ -136,7 +143,7 @@ test(
     await page.getByText("Jobs of the group other").waitFor();
     await ui.button("Delete all").click();
     await ui.confirm("Delete all");
-    await page.getByText("Deleted 2 dead letters.").waitFor();
+    await page.getByText("Deleted 2 dead letters of the group other.").waitFor();
     await page.getByText("There are no dead letters.").waitFor();
     assert.equal(await jobs.deadLetters.size(), 1);
   },
