@@ -111,8 +111,8 @@ async function settingOptions(topic: string): Promise<AddOptions> {
 }
 
 const examples = `Example:
-  kvorum start --memory            run a node
-  kvorum set greeting "hello"      in another terminal
-  kvorum cli                       a shell with history, completion and help
+  kvorum start --memory            # run a node
+  kvorum set greeting "hello"      # in another terminal
+  kvorum cli                       # a shell with history and completion
 
 Exit codes: 0 success, 1 failure, 2 usage error.`;

@@ -46,6 +46,9 @@ const commands = [
   "bench",
 ];
 
+/** A remark after an example, which a shell would take for arguments. */
+const uncommentedRemark = /^ {2}kvorum .*\S {2,}[^ #]/m;
+
 for (const command of commands) {
   test(`kvorum ${command} --help has an example, and fits into 80 columns`, async () => {
     const { code, stdout, stderr } = await runKvorum([command, "--help"]);
@@ -53,6 +56,7 @@ for (const command of commands) {
     assert.match(stdout, new RegExp(`^Usage: kvorum ${command}`));
     assert.match(stdout, /\nExamples?:\n {2}.*kvorum/);
     assert.doesNotMatch(stdout, /.{81}/);
+    assert.doesNotMatch(stdout, uncommentedRemark);
   });
 }
 
@@ -71,6 +75,7 @@ test("kvorum --help lists every command, and --version prints the version", asyn
   for (const command of commands) assert.match(stdout, new RegExp(`^  ${command} `, "m"));
   assert.match(stdout, /\n\nMigrate:\n {2}import /);
   assert.doesNotMatch(stdout, /.{81}|Commands:/);
+  assert.doesNotMatch(stdout, uncommentedRemark);
   assert.match((await runKvorum(["--version"])).stdout, /^\d+\.\d+\.\d+\n$/);
 });
 

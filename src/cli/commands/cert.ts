@@ -46,8 +46,8 @@ For tests and small clusters: keep ca.key in a safe place, or use your own CA.
 
 Examples:
   kvorum cert ./certificates --host db1.example,db2.example,10.0.0.7
-  kvorum cert ./certificates --user shop    another user, signed by the same CA
-  kvorum cert ./certificates --renew        a new node.crt for the same hosts`,
+  kvorum cert ./certificates --user shop    # another user of the same CA
+  kvorum cert ./certificates --renew        # a new node.crt for the same hosts`,
     )
     .action(makeCertificates);
 }
