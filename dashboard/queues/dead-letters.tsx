@@ -96,7 +96,7 @@ export function DeadLetters({ db, queue, group, changed }: DeadLettersProps) {
       {sweepRequest && (
         <Dialog
           {...{ action: `${sweepRequest[0]} all`, isDangerous: sweepRequest[0] === "Delete" }}
-          title={`${sweepRequest[0]} the dead letters of ${scope}?`}
+          title={`${sweepRequest[0]} all dead letters of ${scope} in ${shortLabel(queue)}?`}
           close={() => askSweep(undefined)}
           act={() =>
             sweeps.replace(new LetterSweep(sweepRequest[0], { db, queue, group, lastId: sweepRequest[1] }))
@@ -148,7 +148,7 @@ function SweepStatus({ sweep, settled }: { readonly sweep: LetterSweep; readonly
     <>
       <JobStatus job={sweep}>
         {action === "Retry" ? "Retried" : "Deleted"} {count(done, "dead letter")} of {scopeOf(letters.group)}
-        {status === "complete" ? "." : " so far."}
+        {status === "complete" ? "." : status === "running" ? " so far." : ", and then stopped."}
       </JobStatus>
       {[...refused].map(([reason, total]) => (
         <p key={reason} class="notice">

@@ -29,6 +29,7 @@ const views: Readonly<
     title: "Running jobs",
     columns: [
       { name: "Worker", width: 30, cell: ({ owner }) => shortLabel(owner) },
+      timeColumn("Since last renewal"),
       attemptsColumn("Attempt"),
     ],
   },

@@ -22,7 +22,7 @@ export interface JobRow {
   readonly owner: Bytes;
   /** The attempts that have begun. */
   readonly attempts: number;
-  /** The time until the job is due. It is negative for a waiting job. */
+  /** The time until the job is due. It is negative for a waiting job, and for a running one since its claim was renewed. */
   readonly dueMs: number;
   /** The start of the payload: one byte more than `preview` shows. */
   readonly payload: Bytes;

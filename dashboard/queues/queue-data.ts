@@ -18,6 +18,8 @@ export interface GroupRow extends Census {
   readonly group: Bytes | undefined;
   /** The number of jobs in the queue, which all its groups share. */
   readonly size: number;
+  /** Whether the row instead counts the dead letters of all groups that were removed. */
+  readonly isRemoved?: boolean;
 }
 
 export interface DeadLetter {
@@ -26,8 +28,8 @@ export interface DeadLetter {
 }
 
 /**
- * Returns the length and the groups of a stream if it looks like a queue: its first entry is a job, it has dead letters,
- * or it has groups and no entries.
+ * Returns the length, the groups and the number of dead letters of a stream if it looks like a queue: its first entry
+ * is a job, it has dead letters, or it has groups and no entries.
  */
 const inspectSource = `${queueFunctions}
 if redis.call('TYPE', KEYS[1]).ok ~= 'stream' then return end
@@ -35,7 +37,7 @@ local first, names = redis.call('XRANGE', KEYS[1], '-', '+', 'COUNT', 1)[1], {}
 for i, group in ipairs(groupsOf(KEYS[1])) do names[i] = group.name end
 local isJob = first and field(first, 'payload') and #first[2] == (field(first, 'delay') and 4 or 2)
 if isJob or redis.call('EXISTS', KEYS[2]) == 1 or (not first and #names > 0) then
-  return { redis.call('XLEN', KEYS[1]), names }
+  return { redis.call('XLEN', KEYS[1]), names, tonumber(redis.pcall('XLEN', KEYS[2])) or 0 }
 end`;
 
 /**
@@ -86,7 +88,7 @@ export async function isQueue(db: number, key: Bytes): Promise<boolean> {
 
 /** Counts the jobs of each group of a queue, with up to `callsMax` requests for each. */
 export async function readGroups(db: number, queue: Bytes, callsMax: number): Promise<readonly GroupRow[]> {
-  const [size, names] = items(await call(cluster.base, db, ...inspection(queue)));
+  const [size, names, letters] = items(await call(cluster.base, db, ...inspection(queue)));
   if (size === undefined) return [];
   const rows: GroupRow[] = [];
   for (const group of items(names).length === 0 ? [undefined] : items(names).map(bytesOf)) {
@@ -95,7 +97,13 @@ export async function readGroups(db: number, queue: Bytes, callsMax: number): Pr
     const census = await countJobs((cursors) => call(cluster.base, db, ...words, ...cursors), callsMax);
     rows.push({ ...census, queue, group, size: Number(size) });
   }
-  return rows;
+  const counted = rows.reduce((sum, { counts }) => sum + counts.dead, 0);
+  if (Number(letters) <= counted || rows.some(({ hasMoreDead }) => hasMoreDead)) return rows;
+  // A second look tells the letters of removed groups from those that were retried or deleted meanwhile.
+  const [, , remaining = 0] = items(await call(cluster.base, db, ...inspection(queue)));
+  if (Number(remaining) < Number(letters)) return rows;
+  const counts = { waiting: 0, delayed: 0, running: 0, dead: Number(letters) - counted };
+  return [...rows, { ...rows[0]!, counts, hasMoreJobs: false, group: undefined, isRemoved: true }];
 }
 
 /** Reads up to `count` dead letters of one group or of all, newest first, starting at the ID `from`. */

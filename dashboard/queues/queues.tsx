@@ -161,10 +161,11 @@ const countColumns = (db: number): readonly Column<GroupRow>[] => [
   },
 ];
 
-function keyOf({ queue, group }: GroupRow): string {
-  return JSON.stringify([queue, group]);
+function keyOf({ queue, group, isRemoved }: GroupRow): string {
+  return JSON.stringify([queue, group, isRemoved]);
 }
 
-function groupLabel({ group }: GroupRow) {
+function groupLabel({ group, isRemoved }: GroupRow) {
+  if (isRemoved) return <span class="remark">Removed groups</span>;
   return group === undefined ? <span class="remark">No worker has started</span> : shortLabel(group);
 }

@@ -47,7 +47,8 @@ export function UnfinishedWork({ isHidden }: { readonly isHidden: boolean }) {
           <a href={jobsUrl(sweep.db, sweep.letters.queue, "dead", sweep.letters.group)}>
             {sweep.action} all in {shortLabel(sweep.letters.queue)}
           </a>{" "}
-          is {isSweeping ? "running" : "incomplete"}: {count(sweep.done, "dead letter")} so far.
+          is {isSweeping ? "running" : "incomplete"}: {count(sweep.done, "dead letter")}{" "}
+          {sweep.action === "Retry" ? "retried" : "deleted"}.
         </p>
       )}
     </>

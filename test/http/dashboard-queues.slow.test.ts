@@ -93,7 +93,8 @@ test("each count links to its jobs, and a running job shows its worker and attem
     }, 50);
   await ui.visit("#queues");
   await ui.row(name).locator(".jobs.running").click();
-  await shows(['worker-7 3 "<i>slow</i>"']);
+  await shows(['s 3 "<i>slow</i>"']);
+  assert.match(String(await list.locator("tbody tr").allInnerTexts()), /worker-7\s+[\d.]+ m?s\s/);
   await page.locator(".jobs.delayed").click();
   await shows([' 2 "scheduled"', ' 0 "unread"']);
   await page.locator(".jobs.waiting").click();
@@ -126,6 +127,7 @@ test(
       await client.call("XADD", dead, "*", "job", "1-1", "group", group, "payload", "1");
 
     await ui.visit("#queues/0/bulk");
+    await ui.logInAs("operator", "~* +@read +@scripting +time +@write");
     await ui.button("Retry all").click();
     await client.call("CLIENT", "PAUSE", 60_000, "WRITE");
     await ui.confirm("Retry all");
@@ -138,8 +140,10 @@ test(
       .waitFor();
     assert.deepEqual(await jobs.counts("g"), { waiting: 1_000, delayed: 0, running: 0, dead: 0 });
 
+    await showsCounts("Removed groups", "0 0 0 3");
     await client.call("XGROUP", "CREATE", "bulk", "other", "$");
-    await page.locator(".jobs.dead").click();
+    await showsCounts("Removed groups", "0 0 0 1");
+    await page.locator(".jobs.dead").first().click();
     await page.getByText("Jobs of the group other").waitFor();
     await ui.button("Delete all").click();
     await ui.confirm("Delete all");
