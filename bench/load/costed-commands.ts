@@ -65,6 +65,10 @@ export const dataSets: Readonly<Record<string, readonly Repeated[]>> = {
   hll2: [["PFADD hll2 500[$i]", 1]],
   doc: [[`JSON.SET doc:$r $ ${profile}`, dataSize]],
   docs: [[`JSON.SET docs $ ${profiles}`, 1]],
+  filter: [
+    ["BF.RESERVE filter 0.01 1000000", 1],
+    ["BF.MADD filter 1000[m$i]", batches],
+  ],
   stream: [
     ["XADD stream $i job $32", dataSize],
     ["XGROUP CREATE stream group 0", 1],
