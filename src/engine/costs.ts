@@ -69,7 +69,7 @@ export const stepsPerListedRegister = 30;
 /** Steps to hash one item, excluding its bytes, and for the cache misses of its bits. */
 export const stepsPerFilterItem = 400;
 /** Steps to test or set one bit. */
-export const stepsPerProbe = 20;
+export const stepsPerProbe = 40;
 /** Steps to size a layer and to enter it in the header, excluding its chunks. */
 export const stepsPerBuiltLayer = 15_000;
 

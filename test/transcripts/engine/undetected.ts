@@ -10,7 +10,7 @@ export const undetected: Readonly<Record<string, string>> = {
   "engine/costs.ts: stepsPerRevokedKey = 8000": onlySlices,
   "engine/costs.ts: stepsPerLegacyOperation = 20000": onlyProposals,
   "engine/costs.ts: stepsPerFilterItem = 400": unreleased,
-  "engine/costs.ts: stepsPerProbe = 20": unreleased,
+  "engine/costs.ts: stepsPerProbe = 40": unreleased,
   "engine/costs.ts: stepsPerBuiltLayer = 15000": unreleased,
   "engine/commands/bloom/add.ts: x.state.budget.charge((Math.min(filter.changedWords, filter.chunkCount) * chunkNodeBytes) / 2) = 2":
     "It counts toward `limits.transactionWriteWorkMax`, which a transaction reaches only with 300,000 items.",
