@@ -21,6 +21,7 @@ interface Buffer extends Uint8Array<ArrayBufferLike> {
   writeDoubleLE(value: number, offset: number): number;
   writeUInt32BE(value: number, offset?: number): number;
   writeUInt32LE(value: number, offset?: number): number;
+  writeUIntLE(value: number, offset: number, byteLength: number): number;
   writeBigUInt64LE(value: bigint, offset?: number): number;
 }
 

@@ -9,7 +9,7 @@ import { introducedIn } from "../../version.ts";
 import { readArgument } from "../shared/arguments.ts";
 import { wrongType } from "../shared/errors.ts";
 
-export const notFound = "ERR not found";
+const notFound = "ERR not found";
 
 export function filterRead(run: Handler): EngineCommand {
   return { run, since: introducedIn.bloomFilters, allocates: "none", event: "none" };
