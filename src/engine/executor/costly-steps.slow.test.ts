@@ -52,6 +52,13 @@ const calls = [
   "RESTORE-ASKING asked 0 dump:s",
   "XRESTORE continued dump:x",
   "FT.DROPINDEX i DD",
+  "BF.RESERVE large 0.01 2000000",
+  "BF.ADD f new",
+  "BF.MADD f 1 a b c",
+  "BF.INSERT layered CAPACITY 2 ITEMS a b c d e f g",
+  "BF.LOADCHUNK loaded 1 dump:header",
+  "BF.LOADCHUNK loaded dump:end dump:bits",
+  "COPY f f2",
 ].map((line) => line.split(" "));
 
 /** Any command counts inside a script. These visit or remove whole tree nodes. */
@@ -115,6 +122,13 @@ for (const size of [10, 600, 3 * limits.elementsAtOnce])
     const dumps = new Map(
       [..."szlhxj", "text"].map((key) => [`dump:${key}`, client.reply("DUMP", key) as Buffer]),
     );
+    for (let i = 1; i <= size; i++) run(`BF.ADD f ${i}`);
+    const [, header] = client.reply("BF.SCANDUMP", "f", 0) as [number, Buffer];
+    const [end, bits] = client.reply("BF.SCANDUMP", "f", 1) as [number, Buffer];
+    dumps
+      .set("dump:header", header)
+      .set("dump:end", Buffer.from(`${end}`))
+      .set("dump:bits", bits);
     const resp3 = stepsOf(
       loadedCopy(client.engine),
       Object.assign(new ReplyWriter(), { protocol: 3 }),
