@@ -73,17 +73,18 @@ test("a restart with more shards waits for the clients, and checks all cuts befo
   assert.equal((await cluster.list()).length, 1);
 });
 
-// The size of the data is nearly the most that is accepted, or too much.
-for (const [dataMiB, policy] of [
-  [testSize(24, 290), "noeviction"],
-  [testSize(64, 380), "allkeys-lru"],
+// The size of the data is nearly the most that is accepted, too much for the new maxmemory, or too much for the copy.
+for (const [dataMiB, limitMiB, policy, bound] of [
+  [testSize(24, 290), testSize(384, 1024), "noeviction", "its memory"],
+  [testSize(38, 380), testSize(384, 1024), "allkeys-lru", "its memory"],
+  [64, 384, "allkeys-lru", "the size in the warning"],
 ] as const)
-  test(`a machine stays within its memory and accepts writes during a split with ${policy}`, {
+  test(`a machine stays within ${bound} and accepts writes during a split with ${policy}`, {
     skip: process.platform !== "linux",
   }, async (t) => {
-    const limitBytes = testSize(384, 1024) * 2 ** 20;
+    const limitBytes = limitMiB * 2 ** 20;
     const args = ["--container-memory", String(limitBytes), "--maxmemory-policy", policy];
-    const environment = { NODE_OPTIONS: containerHeapOptions(limitBytes / 2 ** 20).join(" ") };
+    const environment = { NODE_OPTIONS: containerHeapOptions(limitMiB).join(" ") };
     await using cluster = await ShardedProcesses.start({ machines: 1, args, environment });
     using client = await connect(cluster);
     const value = "x".repeat(4_000);
@@ -94,6 +95,10 @@ for (const [dataMiB, policy] of [
       assert.deepEqual([...new Set(await client.pipeline(commands))], ["OK"]);
     };
     while (written < keys) await write();
+    const { stdout } = await cluster.run("shard", "split", "--dry-run");
+    const [, warnedMiB] = /needs about (\d+) MiB of .* a member may be killed/.exec(stdout) ?? [];
+    if (dataMiB < 64) assert.equal(warnedMiB, undefined);
+    const boundMiB = bound === "its memory" ? limitMiB : Number(warnedMiB);
     const isForced = policy !== "noeviction";
     if (isForced) await assert.rejects(cluster.control("SPLIT"), /Raise the memory limit to \d+ MiB/);
     await cluster.control("SPLIT", ...(isForced ? ["FORCE"] : []));
@@ -112,8 +117,8 @@ for (const [dataMiB, policy] of [
       );
       return (await info(client, "maxmemory")) === limitBytes / 4 && ++roundsAfter >= testSize(30, 500);
     }, 20);
-    t.diagnostic(`peak: ${Math.round(peakBytes / 2 ** 20)} MiB`);
-    assert.ok(peakBytes < limitBytes, `${peakBytes} bytes`);
+    t.diagnostic(`peak: ${Math.round(peakBytes / 2 ** 20)} of ${boundMiB} MiB`);
+    assert.ok(peakBytes < boundMiB * 2 ** 20, `${peakBytes} bytes`);
     assert.equal(Number(await client.call("DBSIZE")) < keys, isForced);
     if (isForced) return;
 

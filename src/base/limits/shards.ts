@@ -42,6 +42,8 @@ export const shardLimits = {
   splitObservationMsMin: 4_000,
   /** The part of a machine's memory that is set aside for its supervisor: about its resident size. */
   supervisorBytes: 67_108_864, // 64 MiB
+  /** The memory of a member under load without its data, on Node.js 24. It includes compiled code and the liveness thread. */
+  busyMemberBytes: 109_051_904, // 104 MiB
   /** How often the controller attempts a split or merge that is canceled for a transient reason, such as a crash. */
   splitAttemptsMax: 5,
   /**

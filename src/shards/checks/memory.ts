@@ -50,12 +50,20 @@ export async function checkSplitMemory(
     const present = shards.filter((info) => hasMember(info, id));
     const during = [...present, copy].map(({ residentBytes }) => residentBytes);
     const after = [...present, { ...copy, keptBytes: copy.movedBytes }];
-    notes.push(
-      `${id} needs about ${mib(peakOf(during, copyFactor))} of its ${mib(memory.bytes)} of memory during the split`,
-    );
+    notes.push(peakNote(id, memory, during));
     return memoryProblems(id, memory, { during, after, shares: Math.max(memory.shares, after.length) });
   });
   return { problems, notes };
+}
+
+/**
+ * Describes the expected peak under load. Only a copy that does not fit beside idle members is refused, because one
+ * between these two sizes can succeed, for example on Node.js 20.
+ */
+function peakNote(id: string, { bytes }: MachineMemory, during: readonly number[]): string {
+  const peakBytes = peakOf(during, copyFactor, limits.busyMemberBytes);
+  const note = `${id} needs about ${mib(peakBytes)} of its ${mib(bytes)} of memory during the split`;
+  return peakBytes > bytes ? `${note}. Add memory or delete keys, or a member may be killed` : note;
 }
 
 /** Throws KvorumError unless the target of a merge, and each of its machines, has memory for the source's data. */
@@ -200,8 +208,12 @@ function measure(
   );
 }
 
-function peakOf(data: readonly number[], factor: number): number {
-  return data.reduce((sum, bytes) => sum + limits.programBytesMax + factor * bytes, limits.supervisorBytes);
+function peakOf(
+  data: readonly number[],
+  factor: number,
+  memberBytes: number = limits.programBytesMax,
+): number {
+  return data.reduce((sum, bytes) => sum + memberBytes + factor * bytes, limits.supervisorBytes);
 }
 
 function mib(bytes: number): string {
