@@ -91,8 +91,14 @@ export async function callAll(
 /** Executes one command. Rejects with `Failure` if the reply is an error. */
 export async function call(base: string, db: number, ...words: readonly Argument[]): Promise<Value> {
   const [reply = null] = await callAll(base, db, [words]);
-  if (isError(reply)) throw new Failure(reply.error);
+  if (isError(reply)) throw failureOf(reply);
   return reply;
+}
+
+/** Converts an error reply. It omits the digest and line of a script, which users of the dashboard have not written. */
+export function failureOf({ error }: { readonly error: string }): Failure {
+  const message = error.replace(/ script: \w+, on @user_script:\d+\.$/, "");
+  return new Failure(message.replace(/^ERR ACL failure in script:/, "NOPERM"));
 }
 
 /**

@@ -10,7 +10,13 @@ import { useLoad } from "../parts/load.ts";
 import { useSignal } from "../parts/signal.ts";
 import { Table } from "../parts/table.tsx";
 import { type LetterAction, LetterSweep, sweeps } from "./letter-sweep.ts";
-import { type DeadLetter, deleteDeadLetter, readDeadLetters, retryDeadLetter } from "./queue-data.ts";
+import {
+  type DeadLetter,
+  deleteDeadLetter,
+  type GroupRow,
+  readDeadLetters,
+  retryDeadLetter,
+} from "./queue-data.ts";
 
 const pollIntervalMs = 3_000;
 const pageRows = 20;
@@ -20,11 +26,13 @@ interface DeadLettersProps {
   readonly queue: Bytes;
   /** Undefined for all groups. */
   readonly group: Bytes | undefined;
+  /** The latest counts of all groups. */
+  readonly groups: readonly GroupRow[];
   readonly changed: () => void;
 }
 
 /** Lists the dead letters of a queue, newest first, and retries or deletes them. */
-export function DeadLetters({ db, queue, group, changed }: DeadLettersProps) {
+export function DeadLetters({ db, queue, group, groups, changed }: DeadLettersProps) {
   const [cursors, setCursors] = useState<readonly string[]>([]);
   const [request, ask] = useState<readonly [LetterAction, DeadLetter]>();
   const [sweepRequest, askSweep] = useState<readonly [LetterAction, lastId: string]>();
@@ -106,7 +114,7 @@ export function DeadLetters({ db, queue, group, changed }: DeadLettersProps) {
             {sweepRequest[0] === "Retry"
               ? "Each job runs again from its first attempt, only for its own group. If its last transaction was partly executed, those writes are repeated."
               : "The dead letters and their payloads will be permanently deleted."}{" "}
-            This includes all pages, but no letter that arrives later.
+            This includes all pages{totalOf(groups, group)}, but no letter that arrives later.
           </p>
         </Dialog>
       )}
@@ -139,6 +147,14 @@ export function DeadLetters({ db, queue, group, changed }: DeadLettersProps) {
 
 function scopeOf(group: Bytes | undefined): string {
   return group === undefined ? "all groups" : `the group ${shortLabel(group)}`;
+}
+
+/** Returns a remark with the number of dead letters, or "" while it is unknown. */
+function totalOf(groups: readonly GroupRow[], group: Bytes | undefined): string {
+  const rows = groups.filter((row) => group === undefined || row.group === group);
+  const total = rows.reduce((sum, { counts }) => sum + counts.dead, 0);
+  const bound = rows.some(({ hasMoreDead }) => hasMoreDead) ? "at least " : "";
+  return total === 0 ? "" : ` (${bound}${count(total, "dead letter")})`;
 }
 
 function SweepStatus({ sweep, settled }: { readonly sweep: LetterSweep; readonly settled: () => void }) {

@@ -1,6 +1,6 @@
 import { queueFunctions, retrySource } from "../../src/client/jobs/queue-scripts.ts";
 import { Job } from "../bulk/job.ts";
-import { type Argument, call, callAll, Failure, isError } from "../cluster/ask.ts";
+import { type Argument, call, callAll, failureOf, isError } from "../cluster/ask.ts";
 import { cluster } from "../cluster/cluster.ts";
 import { login } from "../cluster/login.ts";
 import { batchesOf } from "../keys/scan.ts";
@@ -61,7 +61,7 @@ export class LetterSweep extends Job {
         for (const { error } of replies.filter(isError)) {
           // Only the script's own errors concern a single letter.
           const [, reason] = /^(?:ERR|NOGROUP) (the (?:dead letter|group) .*)/s.exec(error) ?? [];
-          if (reason === undefined) throw new Failure(error);
+          if (reason === undefined) throw failureOf({ error });
           this.refused.set(reason, 1 + (this.refused.get(reason) ?? 0));
         }
       }

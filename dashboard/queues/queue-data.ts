@@ -6,7 +6,7 @@ import {
   retrySource,
 } from "../../src/client/jobs/queue-scripts.ts";
 import { siblingSuffixOf } from "../../src/protocol/sibling-suffix.ts";
-import { type Argument, call, callAll, Failure, isError } from "../cluster/ask.ts";
+import { type Argument, call, callAll, Failure, failureOf, isError } from "../cluster/ask.ts";
 import { cluster } from "../cluster/cluster.ts";
 import { batchesOf, scanKeys } from "../keys/scan.ts";
 import { type Bytes, bytesOf, compareNames, wire } from "../parts/bytes.ts";
@@ -73,7 +73,7 @@ export async function findQueues(
       const failed = replies
         .filter(isError)
         .find(({ error }) => !/^NOPERM .*access a key|^NOPERM .* key$/.test(error));
-      if (failed !== undefined) throw new Failure(failed.error);
+      if (failed !== undefined) throw failureOf(failed);
       for (const [i, name] of batch.entries()) if (Array.isArray(replies[i])) found.add(name);
     }
     isComplete = isLast;

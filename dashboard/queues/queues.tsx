@@ -130,7 +130,7 @@ function Queue({ db, name }: { readonly db: number; readonly name: Bytes }) {
         />
       </section>
       {state === "dead" ? (
-        <DeadLetters key={hash} {...{ db, group }} queue={name} changed={reload} />
+        <DeadLetters key={hash} {...{ db, group }} queue={name} groups={rows ?? []} changed={reload} />
       ) : (
         <JobList key={hash} {...{ db, group }} queue={name} state={state as JobState} />
       )}

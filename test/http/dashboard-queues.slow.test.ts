@@ -127,8 +127,15 @@ test(
       await client.call("XADD", dead, "*", "job", "1-1", "group", group, "payload", "1");
 
     await ui.visit("#queues/0/bulk");
-    await ui.logInAs("operator", "~* +@read +@scripting +time +@write");
+    await ui.logInAs("operator", "~* +@read +@scripting +time +@write -xclaim");
     await ui.button("Retry all").click();
+    await ui.confirm("Retry all");
+    await page
+      .getByText(/^NOPERM User operator has no permissions to run the 'xclaim' command\s*$/)
+      .waitFor();
+    await client.call("ACL", "SETUSER", "operator", "+xclaim");
+    await ui.button("Retry all").click();
+    await page.getByText("all pages (1,003 dead letters)").waitFor();
     await client.call("CLIENT", "PAUSE", 60_000, "WRITE");
     await ui.confirm("Retry all");
     await ui.openView("Keys");
@@ -146,6 +153,7 @@ test(
     await page.locator(".jobs.dead").first().click();
     await page.getByText("Jobs of the group other").waitFor();
     await ui.button("Delete all").click();
+    await page.getByText("all pages (2 dead letters)").waitFor();
     await ui.confirm("Delete all");
     await page.getByText("Deleted 2 dead letters of the group other.").waitFor();
     await page.getByText("There are no dead letters.").waitFor();
