@@ -16,6 +16,7 @@ const listItem = /^(?:\d|(?:normal|replica|slave|pubsub)$)/i;
  * and `--config` is inserted before a file that follows `start` or `config check`.
  */
 export function normalizeArguments(program: Command, args: readonly string[]): string[] {
+  if (args[0] === "help") return helpArguments(program, args);
   const words = [...args];
   let command = program;
   let operands = 0;
@@ -33,6 +34,15 @@ export function normalizeArguments(program: Command, args: readonly string[]): s
       return words.toSpliced(at, 0, "--");
   }
   return words;
+}
+
+/** Rewrites `help member add` to `member add --help`. An unknown name is returned alone, so that it is reported. */
+function helpArguments(program: Command, args: readonly string[]): string[] {
+  const [, topic = "help", subtopic = ""] = args;
+  if (topic === "help" || isOption(topic)) return ["--help"];
+  const command = childNamed(program, topic);
+  if (command === undefined) return [topic];
+  return childNamed(command, subtopic) === undefined ? [topic, "--help"] : [topic, subtopic, "--help"];
 }
 
 /** Inserts `--config` if the word at `at` is not a flag. Throws `UsageError` if a flag names a file too. */

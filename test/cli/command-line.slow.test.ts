@@ -69,6 +69,19 @@ test("the help of nested commands fits into 80 columns", async () => {
   }
 });
 
+test("kvorum help shows the help of the program, a command or a nested command", async () => {
+  for (const [words, usage] of [
+    ["help", "\\[options]"],
+    ["help lock", "lock "],
+    ["help member add", "member add "],
+    ["help config check", "config check "],
+    ["help member nonsense", "member \\[options]"],
+  ] as const) {
+    const { code, stdout } = await runKvorum(words.split(" "));
+    assert.match(`${code} ${stdout}`, new RegExp(`^0 Usage: kvorum ${usage}`));
+  }
+});
+
 test("kvorum --help lists every command, and --version prints the version", async () => {
   const { code, stdout } = await runKvorum(["--help"]);
   assert.equal(code, 0);
@@ -82,6 +95,7 @@ test("kvorum --help lists every command, and --version prints the version", asyn
 test("wrong usage exits with 2 and says what is wrong", async () => {
   const cases: readonly (readonly [readonly string[], RegExp])[] = [
     [["strat"], /unknown command 'strat' \(Did you mean start\?\)/],
+    [["help", "strat"], /unknown command 'strat' \(Did you mean start\?\)/],
     [["start", "--lisen", "x"], /unknown option '--lisen' \(Did you mean --listen\?\)/],
     [
       ["start", "--listen"],

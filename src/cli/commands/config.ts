@@ -14,7 +14,10 @@ export function addConfigCommand(program: Command, addOptions: (command: Command
   const config = addOptions(program.command("config"))
     .description("Print every setting of a node, with its value and source")
     .option("--json", "print as JSON")
-    .addHelpText("after", "\nExample:\n  KVORUM_TIMEOUT=60 kvorum config --config kvorum.yaml")
+    .addHelpText(
+      "after",
+      "\nExamples:\n  KVORUM_TIMEOUT=60 kvorum config --config kvorum.yaml\n  kvorum config check kvorum.yaml",
+    )
     .action((options: { json?: true }, command: Command) => print(command, options.json === true));
   addOptions(config.command("check"))
     .usage("[FILE] [options]")

@@ -15,6 +15,7 @@ import { addTargetOptions, targetOf } from "../target.ts";
 
 interface OneShot {
   readonly name: string;
+  readonly summary: string;
   readonly args: string;
   /** The example shown in the help text, without the leading "kvorum". */
   readonly example: string;
@@ -25,22 +26,52 @@ interface OneShot {
  * sent with `kvorum call`.
  */
 const oneShots: readonly OneShot[] = [
-  { name: "get", args: "<key>", example: "get greeting" },
-  { name: "set", args: "<key> <value> [options...]", example: "set greeting 'hello world' EX 60" },
-  { name: "del", args: "<key...>", example: "del greeting counter" },
-  { name: "exists", args: "<key...>", example: "exists greeting" },
-  { name: "incr", args: "<key>", example: "incr counter" },
-  { name: "expire", args: "<key> <seconds> [options...]", example: "expire greeting 60" },
-  { name: "ttl", args: "<key>", example: "ttl greeting" },
-  { name: "keys", args: "<pattern>", example: "keys 'user:*'" },
-  { name: "ping", args: "[message]", example: "ping" },
-  { name: "info", args: "[section...]", example: "info memory" },
+  { name: "get", summary: "Print the value of a key", args: "<key>", example: "get greeting" },
+  {
+    name: "set",
+    summary: "Set the value of a key",
+    args: "<key> <value> [options...]",
+    example: "set greeting 'hello world' EX 60",
+  },
+  { name: "del", summary: "Delete keys", args: "<key...>", example: "del greeting counter" },
+  {
+    name: "exists",
+    summary: "Count how many of the keys exist",
+    args: "<key...>",
+    example: "exists greeting",
+  },
+  { name: "incr", summary: "Add one to the integer in a key", args: "<key>", example: "incr counter" },
+  {
+    name: "expire",
+    summary: "Set the TTL of a key in seconds",
+    args: "<key> <seconds> [options...]",
+    example: "expire greeting 60",
+  },
+  {
+    name: "ttl",
+    summary: "Print the remaining TTL of a key in seconds",
+    args: "<key>",
+    example: "ttl greeting",
+  },
+  {
+    name: "keys",
+    summary: "List the keys that match a pattern",
+    args: "<pattern>",
+    example: "keys 'user:*'",
+  },
+  { name: "ping", summary: "Check that a server replies", args: "[message]", example: "ping" },
+  {
+    name: "info",
+    summary: "Print the state and statistics of a server",
+    args: "[section...]",
+    example: "info memory",
+  },
 ];
 
 export function addOneShotCommands(program: Command): void {
-  for (const { name, args, example } of oneShots) {
+  for (const { name, summary, args, example } of oneShots) {
     const row = commandNamed(name);
-    const command = program.command(`${name} ${args}`).description(row?.summary ?? name.toUpperCase());
+    const command = program.command(`${name} ${args}`).description(summary);
     const syntax =
       row === undefined ? "" : `\nAs in Redis: ${`${name.toUpperCase()} ${row.syntax}`.trim()}\n`;
     addOneShotOptions(command)
