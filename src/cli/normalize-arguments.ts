@@ -16,12 +16,13 @@ const listItem = /^(?:\d|(?:normal|replica|slave|pubsub)$)/i;
  * and `--config` is inserted before a file that follows `start` or `config check`.
  */
 export function normalizeArguments(program: Command, args: readonly string[]): string[] {
-  if (args[0] === "help") return helpArguments(program, args);
   const words = [...args];
   let command = program;
   let operands = 0;
   for (let at = 0; at < words.length && words[at] !== "--"; at++) {
     const word = words[at]!;
+    if (word === "help" && operands === 0 && command.commands.length > 0)
+      return [...words.slice(0, at), ...helpArguments(command, words.slice(at + 1))];
     const child = operands === 0 ? childNamed(command, word) : undefined;
     if (child !== undefined) {
       command = child;
@@ -36,11 +37,10 @@ export function normalizeArguments(program: Command, args: readonly string[]): s
   return words;
 }
 
-/** Rewrites `help member add` to `member add --help`. An unknown name is returned alone, so that it is reported. */
-function helpArguments(program: Command, args: readonly string[]): string[] {
-  const [, topic = "help", subtopic = ""] = args;
+/** Rewrites the words after `help`, such as `member add`, to `member add --help`. An unknown name is returned alone, so that it is reported. */
+function helpArguments(parent: Command, [topic = "help", subtopic = ""]: readonly string[]): string[] {
   if (topic === "help" || isOption(topic)) return ["--help"];
-  const command = childNamed(program, topic);
+  const command = childNamed(parent, topic);
   if (command === undefined) return [topic];
   return childNamed(command, subtopic) === undefined ? [topic, "--help"] : [topic, subtopic, "--help"];
 }

@@ -74,6 +74,7 @@ test("kvorum help shows the help of the program, a command or a nested command",
     ["help", "\\[options]"],
     ["help lock", "lock "],
     ["help member add", "member add "],
+    ["member help add", "member add "],
     ["help config check", "config check "],
     ["help member nonsense", "member \\[options]"],
   ] as const) {
