@@ -5,13 +5,20 @@ import {
   fourthRelease,
   oldRelease,
   requireRelease,
+  seventhRelease,
   sixthRelease,
   thirdRelease,
 } from "../support/old-release.ts";
 import type { RedisServer } from "../support/redis-server.ts";
 import type { Servers } from "./comparison.ts";
 
-export const releases: readonly string[] = [thirdRelease, fourthRelease, fifthRelease, sixthRelease];
+export const releases: readonly string[] = [
+  thirdRelease,
+  fourthRelease,
+  fifthRelease,
+  sixthRelease,
+  seventhRelease,
+];
 
 /** Returns test options that skip a test unless a Redis and the sources of all releases are available. */
 export function requireServers(redis: { readonly skip: string | false }): { skip: string | false } {

@@ -25,6 +25,9 @@ export const fifthRelease = "dc3445ed";
 /** Release 0.5.0, the first with `engine-version-max`. */
 export const sixthRelease = "fa183d02";
 
+/** Release 0.6.0, the first with search and Bloom filters. */
+export const seventhRelease = "d36dde4f";
+
 export interface Release {
   readonly commit: string;
   /** The highest engine version that the release supports. */
@@ -39,6 +42,7 @@ export const releases: readonly Release[] = [
   { commit: fourthRelease, engineVersion: 9 },
   { commit: fifthRelease, engineVersion: 10 },
   { commit: sixthRelease, engineVersion: 11 },
+  { commit: seventhRelease, engineVersion: 12 },
 ];
 
 /** Returns whether an upgrade from the release `commit` to the working tree raises the engine version. */

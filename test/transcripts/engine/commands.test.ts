@@ -7,8 +7,10 @@ import { unsupported } from "./player.ts";
 import { readTranscript, releasedVersions } from "./transcript.ts";
 
 /** The writes, EXEC, and the reads that a transaction can contain. */
-const replicated = commands.filter(
-  ({ id, isLogged, children }) => commandsById[id] !== undefined || (isLogged && children.length === 0),
+const replicated = commands.filter(({ id, isLogged, children, flags }) =>
+  commandsById[id] === undefined
+    ? isLogged && children.length === 0
+    : isLogged || !flags.includes("no_multi"),
 );
 
 /** Returns the first word of each executed command, and its first two words as the name of a subcommand. */

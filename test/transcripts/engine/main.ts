@@ -8,7 +8,9 @@ import { commandScenarios } from "./scenarios/commands.ts";
 import { costScenarios } from "./scenarios/costs.ts";
 import { documentScenarios } from "./scenarios/documents.ts";
 import { expiryScenarios } from "./scenarios/expiry.ts";
+import { filterScenarios } from "./scenarios/filters.ts";
 import { generatedScenarios } from "./scenarios/generated.ts";
+import { indexScenarios } from "./scenarios/indexes.ts";
 import { internalScenarios } from "./scenarios/internal.ts";
 import { luaScenarios } from "./scenarios/lua.ts";
 import { returnScenarios } from "./scenarios/returns.ts";
@@ -25,6 +27,8 @@ const scenariosByFile: Readonly<Record<TranscriptFile, readonly Scenario[]>> = {
     ...streamScenarios,
     ...expiryScenarios,
     ...returnScenarios,
+    ...filterScenarios,
+    ...indexScenarios,
   ],
   libraries: [...luaScenarios, ...documentScenarios],
   costs: [...workloadScenarios, ...costScenarios],

@@ -1,7 +1,6 @@
 const onlySlices = "It decides when a long command yields, and is not added to any step count.";
 const onlyProposals = "It decides what a member proposes or accepts, not how an entry is applied.";
 const onlyIndexing = "It paces the work on the content of a search index, which is not replicated.";
-const unreleased = "Only engine version 12 uses it, which has no transcript yet.";
 const needsGrowthLimit = "It has no effect without KVORUM SCRIPTGROWTH, which version 8 lacks.";
 
 /** The weights and replay rules whose mutation changes no transcript, with their released values and the reason. */
@@ -9,9 +8,6 @@ export const undetected: Readonly<Record<string, string>> = {
   "engine/costs.ts: stepsPerShortElement = 400": onlySlices,
   "engine/costs.ts: stepsPerRevokedKey = 8000": onlySlices,
   "engine/costs.ts: stepsPerLegacyOperation = 20000": onlyProposals,
-  "engine/costs.ts: stepsPerFilterItem = 400": unreleased,
-  "engine/costs.ts: stepsPerProbe = 40": unreleased,
-  "engine/costs.ts: stepsPerBuiltLayer = 15000": unreleased,
   "engine/commands/bloom/add.ts: x.state.budget.charge((Math.min(filter.changedWords, filter.chunkCount) * chunkNodeBytes) / 2) = 2":
     "It counts toward `limits.transactionWriteWorkMax`, which a transaction reaches only with 300,000 items.",
   "engine/commands/stream/streams.ts: x.work += workMaxOf(x) / 2 = 2":

@@ -79,6 +79,14 @@ export const returnScenarios: readonly Scenario[] = [
     ),
   ),
   scenario(
+    "tickets with a fallback",
+    12,
+    String.raw`alone KVORUM TRACK q 0 \x00first x ; KVORUM TRACK q 0 \x63first 0 ; KVORUM TRACK q 0 \x00first
+    alone KVORUM TRACK q 0 \x00first 1700000005000 ; DEL q
+    reload
+    alone KVORUM RETURN q 1 LEFT 1-0 a ; EXISTS q ; LRANGE first 0 -1 ; PTTL first`,
+  ),
+  scenario(
     "tickets that expire",
     11,
     `alone KVORUM TRACK q 0 ; KVORUM RETURN q 1 LEFT 1-0 a

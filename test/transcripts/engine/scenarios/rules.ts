@@ -234,13 +234,13 @@ export const ruleScenarios: readonly Scenario[] = [
   ),
   scenario(
     "bloomFilters",
-    [11],
+    11,
     `multi EVAL 'return redis.pcall("BF.ADD", "k", "a")' 0
     multi EVAL 'return redis.pcall("RESTORE", "k", 0, "\\7\\129\\48\\22\\229\\162\\137\\190\\248\\4\\2\\7\\2\\2\\2\\5\\2\\2\\2\\4\\4\\123\\20\\174\\71\\225\\122\\116\\63\\2\\8\\4\\233\\134\\47\\178\\53\\14\\38\\64\\2\\64\\64\\2\\0\\5\\8\\58\\69\\160\\142\\80\\214\\41\\35\\2\\4\\2\\8\\4\\123\\20\\174\\71\\225\\122\\100\\63\\2\\9\\4\\74\\247\\212\\158\\222\\240\\40\\64\\2\\64\\128\\2\\0\\5\\16\\1\\9\\192\\4\\132\\64\\8\\18\\56\\128\\0\\208\\64\\9\\0\\137\\2\\3\\0\\14\\0\\117\\46\\240\\0\\0\\196\\245\\218")' 0`,
   ),
   scenario(
     "ignoredArgumentDenials, searchIndexes",
-    [11],
+    11,
     `alone KVORUM USER joe on ~* -json.get|k +@search ; KVORUM USER ann on ~* &* +@all -@search
     multi KVORUM AS joe EVAL 'return redis.pcall("JSON.GET", "k")' 0
     multi KVORUM AS joe EVAL 'return redis.pcall("FT.CREATE", "i", "SCHEMA", "t", "TAG")' 0
