@@ -96,7 +96,7 @@ for (const [dataMiB, limitMiB, policy, bound] of [
     };
     while (written < keys) await write();
     const { stdout } = await cluster.run("shard", "split", "--dry-run");
-    const [, warnedMiB] = /needs about (\d+) MiB of .* a member may be killed/.exec(stdout) ?? [];
+    const [, warnedMiB] = /^Warning: n1 needs about (\d+) MiB of its/m.exec(stdout) ?? [];
     if (dataMiB < 64) assert.equal(warnedMiB, undefined);
     const boundMiB = bound === "its memory" ? limitMiB : Number(warnedMiB);
     const isForced = policy !== "noeviction";

@@ -26,7 +26,7 @@ test("memory must suffice for the copy, for each share, and for the maxmemory of
   );
   assert.equal(problemsOf(10, 200, 400), "");
   assert.equal(problemsOf(10, 200, undefined, false), "");
-  assert.match(problemsOf(200, 200, 0, false), /^n1 has 1024 MiB of memory, but needs about 1224 MiB while/);
+  assert.match(problemsOf(200, 200, 0, false), /^n1 has 1024 MiB of memory, but needs about 1272 MiB while/);
   assert.match(problemsOf(1, 1, 600), /^maxmemory applies to each shard.* 1200 MiB/);
 });
 

@@ -57,13 +57,13 @@ export async function checkSplitMemory(
 }
 
 /**
- * Describes the expected peak under load. Only a copy that does not fit beside idle members is refused, because one
- * between these two sizes can succeed, for example on Node.js 20.
+ * Describes the expected peak with members of `limits.busyMemberBytes`. A copy is refused only if it does not fit with
+ * the smaller `limits.programBytesMax` either, because it can succeed under a light load or on Node.js 20.
  */
 function peakNote(id: string, { bytes }: MachineMemory, during: readonly number[]): string {
   const peakBytes = peakOf(during, copyFactor, limits.busyMemberBytes);
   const note = `${id} needs about ${mib(peakBytes)} of its ${mib(bytes)} of memory during the split`;
-  return peakBytes > bytes ? `${note}. Add memory or delete keys, or a member may be killed` : note;
+  return peakBytes > bytes ? `Warning: ${note}, and may run out under load` : note;
 }
 
 /** Throws KvorumError unless the target of a merge, and each of its machines, has memory for the source's data. */
@@ -166,8 +166,8 @@ export function memoryProblems(
   { during, after, shares }: MemoryChange,
 ): string[] {
   const problems: string[] = [];
-  const peakBytes = peakOf(during, copyFactor);
-  if (peakBytes > memory.bytes)
+  const peakBytes = peakOf(during, copyFactor, limits.busyMemberBytes);
+  if (peakOf(during, copyFactor) > memory.bytes)
     problems.push(
       `${id} has ${mib(memory.bytes)} of memory, but needs about ${mib(peakBytes)} while the data is copied. Add memory or machines, or delete keys`,
     );
