@@ -72,6 +72,7 @@ test("the help of nested commands fits into 80 columns", async () => {
 test("kvorum help shows the help of the program, a command or a nested command", async () => {
   for (const [words, usage] of [
     ["help", "\\[options]"],
+    ["help --verbose start", "start "],
     ["help lock", "lock "],
     ["help member add", "member add "],
     ["member help add", "member add "],
@@ -81,6 +82,10 @@ test("kvorum help shows the help of the program, a command or a nested command",
     const { code, stdout } = await runKvorum(words.split(" "));
     assert.match(`${code} ${stdout}`, new RegExp(`^0 Usage: kvorum ${usage}`));
   }
+});
+
+test("help can be the value of a flag of redis-server", async () => {
+  assert.match((await runKvorum(["config", "--dir", "help"])).stdout, /^data +\S*help /m);
 });
 
 test("kvorum --help lists every command, and --version prints the version", async () => {
