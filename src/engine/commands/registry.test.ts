@@ -93,6 +93,20 @@ const released: Readonly<Record<number, string>> = {
   kvorum|shard kvorum|splittable kvorum|abort kvorum|extend etcd|stophistory etcd|raise etcd|database
   etcd|roles etcd|roleadd
   `,
+  9: `
+  json.get json.mget json.set json.mset json.merge json.del json.forget json.clear json.type json.toggle
+  json.numincrby json.nummultby json.strappend json.strlen json.arrappend json.arrinsert json.arrindex
+  json.arrlen json.arrpop json.arrtrim json.objkeys json.objlen json.resp json.debug json.debug|memory
+  json.debug|help restore-asking migrate script|show bgrewriteaof sync replconf psync replicaof slaveof
+  kvorum|link kvorum|library kvorum|exhausted kvorum|nolease kvorum|configure kvorum|subscribers
+  kvorum|scriptgrowth kvorum|scriptpages kvorum|confirm kvorum|doubt kvorum|advance etcd|raiseshard
+  `,
+  10: "json.getrev",
+  11: "xcfgset xidmprecord xinsert kvorum|track kvorum|return",
+  12: `
+  bf.reserve bf.add bf.madd bf.insert bf.exists bf.mexists bf.card bf.info bf.scandump bf.loadchunk ft.create
+  ft.search ft.info ft._list ft.dropindex kvorum|for
+  `,
 };
 
 test("a released engine version gets no new command, and loses none", () => {
