@@ -40,7 +40,7 @@ export function DeadLetters({ db, queue, group, groups, changed }: DeadLettersPr
   const { data, error, reload } = useLoad(
     async () => {
       const page = await readDeadLetters({ db, queue, group }, cursors.at(-1) ?? "+", pageRows);
-      // Only the first page has the newest letter.
+      // Only the first page has the newest dead letter.
       return { ...page, newest: cursors.length === 0 ? (page.rows[0]?.id ?? page.next) : undefined };
     },
     [cursors],
@@ -114,7 +114,7 @@ export function DeadLetters({ db, queue, group, groups, changed }: DeadLettersPr
             {sweepRequest[0] === "Retry"
               ? "Each job runs again from its first attempt, only for its own group. If its last transaction was partly executed, those writes are repeated."
               : "The dead letters and their payloads will be permanently deleted."}{" "}
-            This includes all pages{totalOf(groups, group)}, but no letter that arrives later.
+            This includes all pages{totalOf(groups, group)}, but no dead letter that arrives later.
           </p>
         </Dialog>
       )}

@@ -24,7 +24,7 @@ interface Letters {
   readonly queue: Bytes;
   /** Undefined for all groups. */
   readonly group: Bytes | undefined;
-  /** The ID of the newest letter. A job that fails again gets a later one, so it is not retried twice. */
+  /** The ID of the newest dead letter. A job that fails again gets a later one, so it is not retried twice. */
   readonly lastId: string;
 }
 
@@ -32,7 +32,7 @@ interface Letters {
 export class LetterSweep extends Job {
   readonly action: LetterAction;
   done = 0;
-  /** The number of letters that cannot be retried, by reason. They remain. */
+  /** The number of dead letters that cannot be retried, by reason. They remain. */
   readonly refused = new Map<string, number>();
   readonly letters: Letters;
 
