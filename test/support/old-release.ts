@@ -26,7 +26,7 @@ export const fifthRelease = "dc3445ed";
 export const sixthRelease = "fa183d02";
 
 /** Release 0.6.0, the first with search and Bloom filters. */
-export const seventhRelease = "d36dde4f";
+export const seventhRelease = "ccd2f44c";
 
 export interface Release {
   readonly commit: string;
