@@ -9,6 +9,8 @@ export interface Case extends SiteOptions {
   readonly name: string;
   /** Limits that the case reaches at their defaults, or lowers through `args`. */
   readonly reaches?: readonly LimitName[];
+  /** By how much the counted memory of a full table varies, because it is trimmed in batches. */
+  readonly trimmedBytes?: number;
   /** Starts the client that stays throughout. Returns a function that checks that its work continues. */
   stay(clients: Clients): Promise<() => Promise<unknown>>;
   /** Reaches the limit, and asserts that it has. The connections stay open until the memory is measured. */
@@ -80,7 +82,10 @@ export async function endure(one: Case, report: (line: string) => void): Promise
   // Some resources are released by timers, such as the links between shards after 30 s.
   for (let attempt = 1; ; attempt++) {
     const end = await measure("end", fresh);
-    const problems = [...leaks(half, end), ...remnants(fresh, end, filled.remains ? filled.bytes! : 0)];
+    const problems = [
+      ...leaks(half, end, one.trimmedBytes),
+      ...remnants(fresh, end, filled.remains ? filled.bytes! : 0),
+    ];
     if (problems.length === 0) break;
     assert.ok(attempt < 10, problems.join("\n"));
     await sleep(4_000);
@@ -139,9 +144,10 @@ async function settled(site: Site, phase: Phase): Promise<Samples> {
   }
 }
 
-function leaks(half: Samples, end: Samples): string[] {
+function leaks(half: Samples, end: Samples, trimmedBytes: number = 0): string[] {
+  const awaitsTrim = ({ countedBytes }: Sample): number => Math.min(Math.max(0, countedBytes), trimmedBytes);
   return growth(half, end)
-    .filter((grown) => bytesOf(grown) > noiseBytes || grown.files > 4)
+    .filter((grown) => bytesOf(grown) - awaitsTrim(grown) > noiseBytes || grown.files > 4)
     .map((grown) => `the second half of the traffic has added ${format(grown)}`);
 }
 

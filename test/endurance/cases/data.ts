@@ -83,6 +83,7 @@ const cache: Case = {
 const history: Case = {
   name: "history",
   args: ["--history-size", "8mb"],
+  trimmedBytes: 0.8 * mib,
   async stay(clients) {
     const watcher = await clients.redis(["HELLO", 3], ["WATCHKEYS", "PREFIX", "own"]);
     const writer = await clients.redis();
