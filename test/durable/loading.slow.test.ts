@@ -19,8 +19,8 @@ after(() => folder[Symbol.dispose]());
 const data = join(folder.path, "n1");
 /** Takes a few seconds to load. */
 const entries = 60;
-/** 400 MB. */
-const largeEntries = 400;
+/** 750 MB. With any log, a node's peak is about 200 MB on Node.js 24. */
+const largeEntries = 750;
 
 const written = writeLog(
   data,
@@ -82,7 +82,7 @@ test("startup memory does not grow with a log that is far larger than the data",
   await writeLog(large, new Array<Buffer>(largeEntries).fill(entry));
   await using node = await SpawnedNode.startIn(large);
   const { peakBytes } = node;
-  assert.ok(peakBytes < (largeEntries * entry.length) / 2, `${peakBytes} bytes at most`);
+  assert.ok(peakBytes < (largeEntries * entry.length) / 3, `${peakBytes} bytes at most`);
 });
 
 /** A fast clock: seconds pass between any two readings. */
