@@ -314,6 +314,20 @@ async function promoted(member: Member, id: string): Promise<void> {
   });
 }
 
+test("the duration of a snapshot transfer counts from its first piece", async () => {
+  using _limits = lowerLimits({ snapshotSendBytesPerSecond: 1_000 });
+  await using cluster = new ClusterRun(["n1", "n2", "n3"]);
+  cluster.clusterOptions = { snapshotPieceBytes: 100 };
+  for (const id of ["n1", "n2", "n3"]) await cluster.startNode(id);
+  const { late } = await cluster.leaveBehind();
+  await cluster.startNode(late);
+  const replication = () => cluster.nodes.get(late)!.durable.replica.replication!;
+  await until(() => replication().transfer !== undefined);
+  await sleep(cluster.time, 1_500);
+  const { syncMs, transfer } = replication();
+  assert.ok(syncMs! > 1_200 && transfer!.silentMs < 1_200, JSON.stringify({ syncMs, transfer }));
+});
+
 test("a partial snapshot is deleted after twice the time for which its sender waits", async () => {
   using _limits = lowerLimits({ snapshotSilenceMsMax: 1_000 });
   await using cluster = new ClusterRun(["n1", "n2", "n3"]);
