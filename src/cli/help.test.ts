@@ -13,11 +13,11 @@ function helpWith(text: string): string {
 }
 
 test("a long example is continued with backslashes, and keeps each option beside its value", () => {
-  const output = helpWith(`  kvorum start${" --option value".repeat(12)}`);
+  const output = helpWith(`  kvorum start${" --a value".repeat(18)}`);
   const lines = output.slice(output.indexOf("  kvorum start")).trimEnd().split("\n");
   assert.equal(lines.length, 3);
   assert.doesNotMatch(output, /.{81}/);
-  for (const line of lines.slice(0, -1)) assert.match(line, /^ .* --option value \\$/);
+  for (const line of lines.slice(0, -1)) assert.match(line, /^ .* --a value \\$/);
 });
 
 test("a long paragraph is wrapped without backslashes", () => {
