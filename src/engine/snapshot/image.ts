@@ -4,8 +4,8 @@ import { partChunks } from "../state/long-arguments/part-chunk.ts";
 import type { Session, SessionSaver, Sessions } from "../state/sessions/session.ts";
 import type { State } from "../state/state.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
-import type { Saver } from "../storage/keys/saver.ts";
-import { modifiedOf, recordLength } from "../storage/memory/record.ts";
+import { isNeededBy, type Saver } from "../storage/keys/saver.ts";
+import { bytesOf, keyLength, keyStart, modifiedOf, recordLength } from "../storage/memory/record.ts";
 import { isTree } from "../storage/trees/head.ts";
 import { TreeWalk } from "../structures/collections/load.ts";
 import { accessChunks } from "./access-chunk.ts";
@@ -188,6 +188,8 @@ class Part implements Saver {
   readonly #walks: TreeWalk[] = [];
   /** See `Saver.finishHash`. */
   readonly #finishedHashes = new Set<number>();
+  /** The keys that `finishKey` has saved, as latin1 text. */
+  readonly #finishedKeys = new Set<string>();
 
   constructor(keyspace: Keyspace, db: number, revision: number, chunks: ChunkQueue) {
     this.keyspace = keyspace;
@@ -270,8 +272,21 @@ class Part implements Saver {
     this.#finishedHashes.add(hash);
   }
 
+  finishKey(handle: number): void {
+    if (!isNeededBy(this, this.keyspace.store, handle)) return;
+    this.save(handle);
+    this.#finishedKeys.add(this.#keyOf(handle));
+  }
+
+  #keyOf(handle: number): string {
+    const { arena } = this.keyspace;
+    const start = keyStart(arena, handle);
+    return bytesOf(arena, handle).toString("latin1", start, start + keyLength(arena, handle));
+  }
+
   save(handle: number): boolean {
     const { arena } = this.keyspace;
+    if (this.#finishedKeys.size > 0 && this.#finishedKeys.has(this.#keyOf(handle))) return false;
     if (this.#finishedHashes.size > 0 && this.#finishedHashes.has(this.keyspace.hashOf(handle))) return false;
     this.#left--;
     const isLarge = arena.isLarge(handle);

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import { EngineClient } from "../../../../test/support/engine/harness.ts";
+import { startSnapshot } from "../../../../test/support/engine/snapshot-chunks.ts";
 import { withLimits } from "../../../../test/support/with-limits.ts";
 import { limitsOf } from "../../replicated-limits.ts";
 
@@ -58,6 +59,33 @@ test("integers are ordered by value until a non-integer member is added", () => 
   assert.equal(c.run("OBJECT", "ENCODING", "numbers"), '"intset"');
   assert.deepEqual(textsOf("SMEMBERS", "numbers").sort(), members("", 512).sort());
 });
+
+for (const [name, write] of Object.entries({
+  "adds members": (key: string) => c.run("SADD", key, ...members("m", 600)),
+  "adds nothing": (key: string) => c.run("SADD", key, ...members("", 600, 0)),
+  "precedes a deletion": (key: string) => c.transaction(["SADD", key, ...members("", 600, 0)], ["DEL", key]),
+  "follows another write": (key: string) =>
+    c.transaction(["SADD", key, 1], ["SADD", key, ...members("m", 600)]),
+  "is rolled back": (key: string) =>
+    c.transaction(["SADD", key, ...members("m", 600)], ["EVAL", "while true do end", 0]),
+}))
+  test(`a running snapshot keeps the encoding of a set if a long SADD ${name}`, () => {
+    const sets = { intset: [0], listpack: [0, "a"], tree: [0, ...members("m".repeat(60), 100)] };
+    for (let passed = 0; passed < 3; passed++) {
+      c = new EngineClient();
+      c.run("KVORUM", "SCRIPTTIME", 20);
+      for (const [key, initial] of Object.entries(sets)) c.run("SADD", key, ...initial);
+      const advance = startSnapshot(c.engine, (copy) =>
+        assert.deepEqual(
+          Object.keys(sets).map((key) => copy.run("OBJECT", "ENCODING", key)),
+          ['"intset"', '"listpack"', '"listpack"'],
+        ),
+      );
+      assert.ok(advance(passed));
+      for (const key of Object.keys(sets)) write(key);
+      while (advance(100));
+    }
+  });
 
 test("SMOVE moves a member if it exists", () => {
   says(

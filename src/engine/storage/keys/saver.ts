@@ -16,10 +16,15 @@ export interface RecordSaver {
   save(handle: number): boolean;
 }
 
-/** The hook of a snapshot that also contains the keys that a merge is importing. */
+/** The hook of a snapshot, which must also see the changes that assign no new revision, such as the import of a merge. */
 export interface Saver extends RecordSaver {
   /** Saves the records with this hash now, and ignores it from then on. For changes that assign no new revision. */
   finishHash(hash: number): void;
+  /**
+   * Like `finishHash`, for one key, whose record must not be large. It also works in a transaction, whose replaced
+   * records are not saved until the commit.
+   */
+  finishKey(handle: number): void;
 }
 
 /**

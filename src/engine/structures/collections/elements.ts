@@ -407,7 +407,10 @@ export class Elements {
   raiseEncoding(encoding: number): void {
     if (encoding <= this.#encoding) return;
     this.#encoding = encoding;
-    if (this.#handle !== 0 && this.count > 0) this.#writeForm();
+    if (this.#handle === 0 || this.count === 0) return;
+    // SADD raises the encoding before it touches the key, and also if it then adds nothing.
+    this.keyspace.saver?.finishKey(this.#handle);
+    this.#writeForm();
   }
 
   /**
