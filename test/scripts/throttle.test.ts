@@ -110,3 +110,17 @@ test("a trial run, which only one member makes, affects neither its state nor la
   assert.equal(stateHash(tried.engine), stateHash(other.engine));
   assert.equal(lines.length, 2);
 });
+
+test("a trial run of a long SADD leaves the encoding of a set unchanged", () => {
+  for (const members of [Array(600).fill("1"), Array.from({ length: 600 }, (_, i) => `m${i}`)]) {
+    const client = newestClient();
+    client.run("SADD", "s", 1, 3);
+    const before = stateHash(client.engine);
+    const words = ["EVAL", "return redis.call('sadd', 's', unpack(ARGV))", "0", ...members];
+    const args = encodeArguments(words.map((word) => Buffer.from(word)));
+    assert.ok(client.engine.executor.finishesWithin(100, commandOf(words), args, 0));
+    assert.equal(stateHash(client.engine), before);
+    client.run("SADD", "s", 2);
+    assert.equal(client.run("SMEMBERS", "s"), '["1", "2", "3"]');
+  }
+});

@@ -144,6 +144,7 @@ export class Executor implements NestedExecutor {
     const isBounded = isDryRun || state.rules.boundedTransactions;
     context.revision = state.revision + 1;
     context.isUndoable = true;
+    context.isDryRun = isDryRun;
     x.maySlice = false;
     const savedDraws = x.draws;
     const { pageStepsLeft } = budget;
@@ -178,6 +179,7 @@ export class Executor implements NestedExecutor {
       budget.pageStepsLeft = pageStepsLeft;
     }
     context.isUndoable = false;
+    context.isDryRun = false;
     if (!isDone && !isDryRun) this.costlySteps += budget.recordAbort(out);
     if (!isCommitted || changedDbs.length === 0) {
       changes.messages.end(isCommitted);

@@ -4,7 +4,7 @@ import { partChunks } from "../state/long-arguments/part-chunk.ts";
 import type { Session, SessionSaver, Sessions } from "../state/sessions/session.ts";
 import type { State } from "../state/state.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
-import { isNeededBy, type Saver } from "../storage/keys/saver.ts";
+import { isUnsaved, type Saver } from "../storage/keys/saver.ts";
 import { bytesOf, keyLength, keyStart, modifiedOf, recordLength } from "../storage/memory/record.ts";
 import { isTree } from "../storage/trees/head.ts";
 import { TreeWalk } from "../structures/collections/load.ts";
@@ -24,7 +24,7 @@ import { RowsPart } from "./rows-part.ts";
  *
  * The cursor skips records with a revision later than the image's: they are new, or were saved before their
  * change. This needs no flag in the record, and works while hash tables grow and records move, since neither
- * changes a hash or a revision.
+ * changes a hash or a revision. The few changes that assign no revision call `finishHash` or `finishKey` first.
  *
  * Sessions are few, so the image keeps a set of those that are still to be saved.
  *
@@ -273,7 +273,7 @@ class Part implements Saver {
   }
 
   finishKey(handle: number): void {
-    if (!isNeededBy(this, this.keyspace.store, handle)) return;
+    if (!isUnsaved(this, this.keyspace.store, handle)) return;
     this.save(handle);
     this.#finishedKeys.add(this.#keyOf(handle));
   }

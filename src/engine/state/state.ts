@@ -74,6 +74,7 @@ export class State {
     revision: 0,
     isTight: false,
     isUndoable: false,
+    isDryRun: false,
     counters: { movedRecords: 0, unmovedRecords: 0, droppedTrees: 0 },
   };
   readonly pages: PagePool;

@@ -34,6 +34,8 @@ export interface ApplyContext {
   isTight: boolean;
   /** Whether a transaction is running. Records that it replaces or removes stay in memory, so that it can be undone. */
   isUndoable: boolean;
+  /** Whether the transaction is a trial on this member only, whose rollback must restore every byte. */
+  isDryRun: boolean;
   readonly counters?: MemoryCounters;
 }
 

@@ -22,6 +22,7 @@ const context = {
   metOverdue: false,
   hidesAllExpired: true,
   isUndoable: false,
+  isDryRun: false,
   isTight: false,
   wallAheadMs: 0,
   quietUntil: 0,

@@ -16,13 +16,13 @@ export interface RecordSaver {
   save(handle: number): boolean;
 }
 
-/** The hook of a snapshot, which must also see the changes that assign no new revision, such as the import of a merge. */
+/** A `RecordSaver` that also handles changes without a new revision, such as the imports of a merge. */
 export interface Saver extends RecordSaver {
   /** Saves the records with this hash now, and ignores it from then on. For changes that assign no new revision. */
   finishHash(hash: number): void;
   /**
-   * Like `finishHash`, for one key, whose record must not be large. It also works in a transaction, whose replaced
-   * records are not saved until the commit.
+   * Saves this record now if the snapshot needs it, and skips its key from then on. Unlike `finishHash`, it is safe in
+   * a transaction. The record must not have a buffer of its own (`Arena.isLarge`).
    */
   finishKey(handle: number): void;
 }
@@ -42,6 +42,7 @@ export function isNeededBy(saver: RecordSaver, store: RecordStore, handle: numbe
   return saver.hasLent(bytesOf(store.arena, handle)) || isUnsaved(saver, store, handle);
 }
 
-function isUnsaved(saver: RecordSaver, { arena, finder }: RecordStore, handle: number): boolean {
+/** Whether a record belongs to a snapshot whose cursor has not reached it. */
+export function isUnsaved(saver: RecordSaver, { arena, finder }: RecordStore, handle: number): boolean {
   return modifiedOf(arena, handle) <= saver.revision && finder.hashOf(handle) >= saver.from;
 }

@@ -408,8 +408,10 @@ export class Elements {
     if (encoding <= this.#encoding) return;
     this.#encoding = encoding;
     if (this.#handle === 0 || this.count === 0) return;
-    // SADD raises the encoding before it touches the key, and also if it then adds nothing.
-    this.keyspace.saver?.finishKey(this.#handle);
+    // SADD calls this before `touch`, even if it adds nothing, so the record may still have its old revision. A rollback
+    // then keeps the new encoding. Log entries must replay that way, but a dry run must change only a copy.
+    if (this.keyspace.context.isDryRun) this.touch();
+    else this.keyspace.saver?.finishKey(this.#handle);
     this.#writeForm();
   }
 
