@@ -26,7 +26,7 @@ export const fifthRelease = "dc3445ed";
 export const sixthRelease = "fa183d02";
 
 /** Release 0.6.0, the first with search and Bloom filters. */
-export const seventhRelease = "ccd2f44c";
+export const seventhRelease = "00d93f4e";
 
 export interface Release {
   readonly commit: string;
