@@ -76,8 +76,8 @@ test("a restart with more shards waits for the clients, and checks all cuts befo
 // The size of the data is nearly the most that is accepted, too much for the new maxmemory, or too much for the copy.
 for (const [dataMiB, limitMiB, policy, bound] of [
   [testSize(24, 290), testSize(384, 1024), "noeviction", "its memory"],
-  [testSize(38, 380), testSize(384, 1024), "allkeys-lru", "its memory"],
-  [64, 384, "allkeys-lru", "the size in the warning"],
+  [38, 384, "allkeys-lru", "its memory"],
+  [testSize(64, 380), testSize(384, 1024), "allkeys-lru", "the size in the warning"],
 ] as const)
   test(`a machine stays within ${bound} and accepts writes during a split with ${policy}`, {
     skip: process.platform !== "linux",
@@ -97,7 +97,7 @@ for (const [dataMiB, limitMiB, policy, bound] of [
     while (written < keys) await write();
     const { stdout } = await cluster.run("shard", "split", "--dry-run");
     const [, warnedMiB] = /^Warning: n1 needs about (\d+) MiB of its/m.exec(stdout) ?? [];
-    if (dataMiB < 64) assert.equal(warnedMiB, undefined);
+    if (bound === "its memory") assert.equal(warnedMiB, undefined);
     const boundMiB = bound === "its memory" ? limitMiB : Number(warnedMiB);
     const isForced = policy !== "noeviction";
     if (isForced) await assert.rejects(cluster.control("SPLIT"), /Raise the memory limit to \d+ MiB/);
