@@ -55,6 +55,8 @@ test("pipelined requests count as client memory", async () => {
 
 test("timeout closes an idle connection, but not one whose body is arriving", async () => {
   await using node = await startNode({ restListen: 0, timeout: 1 });
+  // Wait for the startup gate to open. Until then, a request with a short body does not count as a client.
+  await begin(node, "GET /exists/k", "connection: close\r\n").toArray();
   const sending = begin(node, "POST /set/k", "content-length: 1\r\n");
   await until(async () => (await infoNumber(node, "connected_clients")) === 2);
   await once(begin(node, "GET /select/1").resume(), "close");
