@@ -2,7 +2,7 @@ import type { Engine } from "../engine/engine.ts";
 import { Growth } from "../engine/executor/growth.ts";
 import { encodeArguments } from "../engine/executor/transaction.ts";
 import { bytesOfTargets } from "../engine/scripts/added-bytes.ts";
-import { isReadOnlyScript } from "../engine/scripts/route.ts";
+import { isReadOnlyScript, routedScript } from "../engine/scripts/route.ts";
 import { ShardExport } from "../engine/snapshot/merge/export.ts";
 import { RdbExport } from "../engine/snapshot/rdb/export.ts";
 import { dumpKey, type KeyDump } from "../engine/snapshot/rdb/key-dump.ts";
@@ -166,9 +166,12 @@ export class EngineStore implements Store {
     ms: number,
     { command, args, db }: Pick<Request, "command" | "args" | "db">,
   ): boolean | undefined {
-    return this.#engine.isWritingInSlices
-      ? undefined
-      : this.#engine.executor.finishesWithin(ms, command, args, db);
+    const { executor, isWritingInSlices } = this.#engine;
+    if (isWritingInSlices) return undefined;
+    // A write that lacks pages is refused without being executed, and its trial run could use them up.
+    if (!executor.hasRoomFor(command, args) && routedScript(this.#engine, command, args).isLogged)
+      return true;
+    return executor.finishesWithin(ms, command, args, db);
   }
 
   isReadOnlyScript(command: Command, args: Arguments): boolean {

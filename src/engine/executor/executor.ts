@@ -340,13 +340,17 @@ export class Executor implements NestedExecutor {
 
   /**
    * Whether a script or transaction finishes within `ms` of counted time (the deterministic estimate of CPU
-   * time), according to a dry run that is rolled back. True for any other command.
+   * time), according to a dry run that is rolled back. True for any other command. A dry run allocates real pages,
+   * so a write must have passed `hasRoomFor`.
    */
   finishesWithin(ms: number, command: Command, args: Arguments, db: number): boolean {
     if (command.numbered !== undefined)
       return this.finishesWithin(ms, command.numbered, numberedArguments(args), db);
     const isScript = this.table.isTransactionById[command.id];
     if (!isScript && command !== execCommand) return true;
+    const { budget } = this.state;
+    const { pageStepsLeft } = budget;
+    budget.limitScriptPages(this.scriptPagesMax);
     const out = this.#discarded;
     this.#dryRunMs = ms;
     const isDone = this.state.unobserved(() =>
@@ -355,6 +359,7 @@ export class Executor implements NestedExecutor {
         : applyTransaction(this, args, out, () => {}),
     );
     this.#dryRunMs = undefined;
+    budget.pageStepsLeft = pageStepsLeft;
     return isDone;
   }
 
