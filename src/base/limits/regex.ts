@@ -9,7 +9,7 @@ export const regexLimits = {
   regexDepthMax: 100,
   /**
    * Maximum size of a pattern with its repetitions written out: about one state for each character, class and
-   * operator. It allows `.{0,65535}`, and bounds a compiled pattern to about 10 MiB.
+   * operator. It allows `.{0,65535}`, and bounds the automaton to about 10 MiB.
    */
   regexStatesMax: 150_000,
 } as const;

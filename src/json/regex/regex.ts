@@ -1,11 +1,14 @@
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
+import { noteAllocation } from "../../base/memory/allocations.ts";
 import type { Meter } from "../meter.ts";
 import type { CharacterSet } from "./character-set.ts";
 import { type Assertion, parsePattern, type Tree, textStart } from "./syntax.ts";
 
 /** Costs in steps of about 1 ns. A change needs a new engine version. */
 const steps = { compile: 2000, patternByte: 800, newState: 60, character: 20, visit: 15, assertion: 30 };
+/** The memory of the syntax tree per byte of the pattern, and of the automaton per state. */
+const heapBytes = { patternByte: 400, state: 64 };
 
 /**
  * A state of a Thompson NFA. It consumes a character of `set`, or continues if `holds` is true, or else branches
@@ -29,8 +32,10 @@ export function compileRegex(pattern: Buffer, from: number, to: number, meter: M
     );
   }
   meter.spend(steps.compile + (to - from) * steps.patternByte);
+  noteAllocation((to - from) * heapBytes.patternByte);
   const tree = parsePattern(pattern.toString("utf8", from, to));
   meter.spend(tree.size * steps.newState);
+  noteAllocation(tree.size * heapBytes.state);
   return new Regex(tree);
 }
 

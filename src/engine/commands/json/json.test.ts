@@ -188,6 +188,18 @@ test("many values in one command are copied a constant number of times", () => {
   assert.ok(allocations.bytes - before < 20 * 1_000_000, `${allocations.bytes - before} bytes for 1 MB`);
 });
 
+test("the garbage of a long path or a large pattern counts toward the next collection", () => {
+  call("JSON.SET", "k", "$", JSON.stringify([{ text: "a", pattern: `[${"[b]".repeat(20_000)}]` }]));
+  for (const path of [`$${".a".repeat(20_000)}`, '$[?@.text=~"b{60000}"]', "$[?@.text=~@.pattern]"]) {
+    const before = allocations.bytes;
+    assert.equal(call("JSON.GET", "k", path), "[]");
+    assert.ok(
+      allocations.bytes - before > 2_000_000,
+      `${allocations.bytes - before} bytes for ${path.slice(0, 20)}`,
+    );
+  }
+});
+
 test("the deepest path works on the deepest document with a small stack", () => {
   const filters = limits.jsonFilterDepthMax - 1;
   const pattern = `${"(".repeat(limits.regexDepthMax)}a${")".repeat(limits.regexDepthMax)}`;
