@@ -50,6 +50,7 @@ async function start(t: TestContext, disk = new MachineDisk()) {
   await supervisor.start();
   t.after(() => supervisor.stop());
   return {
+    supervisor,
     disk,
     files,
     running,
@@ -114,6 +115,19 @@ test("a member whose join is withdrawn is erased, unless it has joined meanwhile
     assert.deepEqual(await assign({ joins: [{ ...join, peer: "n3:1" }] }), [0, 1, 2, 3]);
     if (kept.includes(3)) beforeExit.push(() => disk.addMember(3));
     assert.deepEqual(await assign(), kept);
+  }
+});
+
+test("a machine without data awaits assignments until they are complete for the first time", async (t) => {
+  const { assign, supervisor } = await start(t);
+  supervisor.awaitsAssignments = true;
+  for (const [isPartial, awaits] of [
+    [true, true],
+    [undefined, false],
+    [true, false],
+  ] as const) {
+    await assign({ isPartial });
+    assert.equal(supervisor.awaitsAssignments, awaits);
   }
 });
 

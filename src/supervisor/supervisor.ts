@@ -32,7 +32,7 @@ interface Erasure {
  */
 export class MachineSupervisor {
   readonly members: MachineMembers;
-  /** Whether the machine may lack members: it started without data, and has not received its assignments yet. */
+  /** Whether the machine may lack members: it started without data, and has not received all its assignments yet. */
   awaitsAssignments = false;
   /** Why the cluster does not add the shards that the `shards` setting asks for, as last reported. */
   refusal: string | undefined;
@@ -153,7 +153,7 @@ export class MachineSupervisor {
         await this.#apply(assignments);
         this.refusal = assignments.refusal;
         this.members.merging = assignments.merging;
-        this.awaitsAssignments = false;
+        this.awaitsAssignments &&= assignments.isPartial === true;
         this.members.isExpelled = isRemoved && this.#mayBeExpelled;
         this.#options.onChange?.();
         [known, answeredMs, hasLogged] = [assignments, clock.monotonicMs(), false];

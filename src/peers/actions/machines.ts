@@ -45,6 +45,8 @@ export type Assignments = {
   readonly seeds: readonly string[];
   /** The members that the machine should have, but that have not joined their shard yet. */
   readonly joins: readonly Join[];
+  /** Set if `joins` may lack a member, because the leader of a shard that lists the machine did not answer. */
+  readonly isPartial?: true | undefined;
   /** The tickets in the report whose splits were canceled. Their directories hold only copies. */
   readonly canceled: readonly number[];
   /** The incarnations in the report that are to be erased, because their shards have committed their removal. */

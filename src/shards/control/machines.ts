@@ -3,7 +3,7 @@ import { limits } from "../../base/limits.ts";
 import type { Assignments, Join, MachineReport, MemberReport } from "../../peers/actions/machines.ts";
 import type { MoveRequest } from "../../peers/actions/operations.ts";
 import { poll } from "../../platform/retry.ts";
-import { homeShard, type ShardInfo } from "../../protocol/shard-map.ts";
+import { homeShard, type ShardMember } from "../../protocol/shard-map.ts";
 import type { ShardParts } from "../parts.ts";
 import { isErasable } from "./merge.ts";
 import { hasMember, votersMin, votersOf } from "./placement.ts";
@@ -183,7 +183,10 @@ export class Machines {
     const hasJoined = (shard: number): boolean =>
       report.members.some((member) => member.shard === shard && member.state !== "joining");
     const lost = directory.map.filter((info) => !hasJoined(info.shard) && hasMember(info, report.id));
-    const rejoins = await Promise.all(lost.map((info) => this.#rejoinOf(info, report.id)));
+    const replies = await Promise.all(
+      lost.map(({ shard }) => directory.ask(shard, "members").catch(() => undefined)),
+    );
+    const rejoins = lost.map(({ shard }, at) => this.#rejoinOf(shard, replies[at]?.members ?? [], report.id));
     const removed = await this.#removedOf(report);
     const planned = this.#plannedJoinOf(report.id);
     const isVacated = this.#isVacated(report.id);
@@ -195,6 +198,7 @@ export class Machines {
       joins: [planned, ...rejoins.filter((join) => join?.shard !== planned?.shard)].flatMap(
         (join) => join ?? [],
       ),
+      isPartial: replies.includes(undefined) || undefined,
       canceled: canceled.filter((ticket) => report.members.some(({ split }) => split === ticket)),
       removed,
       isRetiring: this.#isRetiring(report.id) || isVacated,
@@ -267,12 +271,10 @@ export class Machines {
   }
 
   /**
-   * Returns how a member that has lost its data directory joins again. The shard's leader must confirm that it is
-   * a member, because the map may still list one that was removed.
+   * Returns how a member that has lost its data directory joins again. `members` must come from the shard's
+   * leader, because the map may still list one that was removed.
    */
-  async #rejoinOf({ shard }: ShardInfo, machine: string): Promise<Join | undefined> {
-    const reply = await this.#parts.directory.ask(shard, "members").catch(() => undefined);
-    const members = reply?.members ?? [];
+  #rejoinOf(shard: number, members: readonly ShardMember[], machine: string): Join | undefined {
     const member = members.find(({ id }) => id === memberIdOf(machine, shard));
     const leader = members[0];
     if (member === undefined || member === leader) return undefined;
