@@ -168,7 +168,7 @@ export class EngineStore implements Store {
   ): boolean | undefined {
     const { executor, isWritingInSlices } = this.#engine;
     if (isWritingInSlices) return undefined;
-    // A write that lacks pages is refused without being executed, and its trial run could use them up.
+    // A write without enough free pages is refused, so skip its trial run, which could exhaust them.
     if (!executor.hasRoomFor(command, args) && routedScript(this.#engine, command, args).isLogged)
       return true;
     return executor.finishesWithin(ms, command, args, db);

@@ -21,7 +21,7 @@ import {
 /** Parses a `$` path or a legacy path. Throws KvorumError with the position of a fault. */
 export function parsePath(bytes: Buffer, from: number, to: number, meter: Meter): Path {
   meter.spend((to - from) * stepsPerPathByte);
-  noteAllocation((to - from) * heapBytesPerCharacter);
+  noteAllocation((to - from) * heapBytesPerPathByte);
   const isLegacy = isLegacyPath(bytes, from, to);
   const parser = new PathParser(bytes.toString("latin1", from, to), meter);
   const invalid = findInvalidUtf8(bytes, from, to);
@@ -29,8 +29,8 @@ export function parsePath(bytes: Buffer, from: number, to: number, meter: Meter)
   return { isLegacy, segments: parser.parse(isLegacy) };
 }
 
-/** The size of the syntax tree of a path with short names. */
-const heapBytesPerCharacter = 80;
+/** Heap bytes of the syntax tree per byte of a path with short names. */
+const heapBytesPerPathByte = 80;
 const number = /-?(?:0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?/y;
 const integer = /-?(?:0|[1-9]\d*)/y;
 /** A name without quotes. Unlike Redis, it may contain characters outside ASCII. */

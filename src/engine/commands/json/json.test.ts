@@ -188,7 +188,7 @@ test("many values in one command are copied a constant number of times", () => {
   assert.ok(allocations.bytes - before < 20 * 1_000_000, `${allocations.bytes - before} bytes for 1 MB`);
 });
 
-test("the garbage of a long path or a large pattern counts toward the next collection", () => {
+test("the allocations of a long path or a large pattern count toward the next collection", () => {
   call("JSON.SET", "k", "$", JSON.stringify([{ text: "a", pattern: `[${"[b]".repeat(20_000)}]` }]));
   for (const path of [`$${".a".repeat(20_000)}`, '$[?@.text=~"b{60000}"]', "$[?@.text=~@.pattern]"]) {
     const before = allocations.bytes;
