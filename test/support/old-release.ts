@@ -26,7 +26,7 @@ export const fifthRelease = "dc3445ed";
 export const sixthRelease = "fa183d02";
 
 /** Release 0.6.0, the first with search and Bloom filters. */
-export const seventhRelease = "4f1b7385";
+export const seventhRelease = "acab2125";
 
 export interface Release {
   readonly commit: string;
