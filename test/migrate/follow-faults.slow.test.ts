@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
+import { feedName } from "../../src/migrate/follow/change-feed.ts";
+import { killAsLeader, restoreLeader } from "../support/clients/leader.ts";
 import { Cluster } from "../support/cluster.ts";
 import { reservePort } from "../support/ports.ts";
 import { redis, startRedis } from "../support/redis-server.ts";
@@ -27,15 +29,14 @@ test("nothing is missed if the importer, its connections and the leader are kill
     // The source URL names the leader, so the import must continue at another member.
     await using following = new Following(isBack ? { address: cluster.clientsOf(leader) } : from, to);
     await following.caughtUp();
-    // A busy machine may have caused an election, and the import would not notice the death of a follower.
+    // The import may reconnect to a follower, where a quick election does not interrupt it.
     await until(async () => {
-      if ((await cluster.leader(follower)) === leader) return true;
-      await cluster.call(follower, "KVORUM", "TRANSFER", leader);
-      return false;
-    }, 100);
-    await theirs.call("CLIENT KILL TYPE normal");
-    await following.caughtUp("comparing all keys again");
-    await cluster.kill(leader);
+      await restoreLeader(cluster, leader);
+      await theirs.call("CLIENT KILL TYPE normal");
+      await following.caughtUp("comparing all keys again");
+      return !isBack || String(await cluster.call(leader, "CLIENT", "LIST")).includes(feedName);
+    });
+    await killAsLeader(cluster, leader);
     await cluster.leader(follower, leader);
     if (isBack) await following.caughtUp("comparing all keys again");
     cluster.start(leader);
@@ -44,6 +45,22 @@ test("nothing is missed if the importer, its connections and the leader are kill
     await load.stop();
     await following.finishAndVerify();
   }
+});
+
+test("nothing is missed at a follower if the leader is killed", redis, async () => {
+  await using server = await startRedis();
+  await using cluster = await Cluster.start("n1", "n2", "n3");
+  const leader = await cluster.leader("n1");
+  using theirs = new Store(server);
+  using ours = new Store(cluster.addressOf(leader === "n1" ? "n2" : "n1"));
+  const load = new Load(ours);
+  await load.progress();
+  await using following = new Following(ours, theirs);
+  await following.caughtUp();
+  await killAsLeader(cluster, leader);
+  await load.progress();
+  await load.stop();
+  await following.finishAndVerify();
 });
 
 test("an import that follows a kvorum follower", redis, async (t) => {

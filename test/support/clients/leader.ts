@@ -7,16 +7,18 @@ import { poll, until } from "../until.ts";
  */
 export const patientCluster = { maxRedirections: 300 };
 
-/**
- * Kills member `id` while it is the leader. If it has lost leadership, as on a busy machine, leadership is
- * first transferred back.
- */
-export async function killAsLeader(cluster: Cluster, id: string): Promise<void> {
-  await until(async () => {
+/** Transfers leadership back to member `id` if it has lost it, as on a busy machine. */
+export function restoreLeader(cluster: Cluster, id: string): Promise<void> {
+  return until(async () => {
     const leader = await cluster.leader(id);
     if (leader !== id) await cluster.call(leader, "KVORUM", "TRANSFER", id);
     return leader === id;
   });
+}
+
+/** Kills member `id` while it is the leader. */
+export async function killAsLeader(cluster: Cluster, id: string): Promise<void> {
+  await restoreLeader(cluster, id);
   await cluster.kill(id);
 }
 
