@@ -16,6 +16,8 @@ const mib = 1024 * 1024;
 const limitBytes = 64 * mib;
 /** Allowance for unaccounted memory: dropped buffers that are not collected yet, and heap pages. */
 const slackBytes = 192 * mib;
+/** With a memory limit, the node starts the garbage collector itself. Otherwise, the peak depends on V8's timing. */
+const flags = ["--maxmemory-clients", String(limitBytes), "--container-memory", "320mb"];
 
 interface Mischief {
   readonly name: string;
@@ -49,7 +51,7 @@ function fieldOf(info: unknown, name: string): number {
 
 for (const { name, clients, sends } of mischiefs) {
   test(`many clients that ${name}`, async () => {
-    await using node = await SpawnedNode.start("--maxmemory-clients", String(limitBytes));
+    await using node = await SpawnedNode.start(...flags);
     using watcher = await RawClient.connect(node.port);
     await watcher.call("SET", "big", Buffer.alloc(mib));
     const neighbour = await Neighbour.moveIn(node.port);
