@@ -125,6 +125,17 @@ const violations: readonly (readonly [file: string, source: string, message: str
   ["src/server/x.ts", 'import net from "node:net";', "only platform imports node:net"],
   ["src/cli/x.ts", 'import { open } from "node:fs/promises";', "only platform imports node:fs/promises"],
   ["src/cli/x.ts", 'const fs = await import("node:fs");', "only platform imports node:fs"],
+  ...(
+    [
+      ["src/cli/x.ts", "await systemDisk.rename(a, b);", "systemDisk.rename"],
+      ["src/log/x.ts", 'await disk.open(a, { mode: "create" });', 'mode: "create"'],
+      ["src/platform/disk/files.ts", "writeFileSync(a, b);", "writeFileSync"],
+      ["src/platform/x.ts", "await rename(a, b);", "rename"],
+    ] as const
+  ).map(
+    ([file, source, call]) =>
+      [file, source, `a power cut can undo ${call}: use log/replace-file.ts`] as const,
+  ),
   ["src/log/x.ts", 'import fs from "fs";', "imports fs without node:"],
   [
     "src/cli/x.ts",

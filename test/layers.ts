@@ -90,7 +90,30 @@ export function layerViolations(file: string, source: string, entryPoints: reado
   );
   if (isTest(file)) return violations;
   if (module === "engine" && layerOf(engineLayers, enginePartOf(file)) < 0) return [hasNoLayer];
-  return [...violations, ...(pureModules.includes(module) ? checkPurity(source) : checkTimers(file, source))];
+  if (pureModules.includes(module)) return [...violations, ...checkPurity(source)];
+  return [...violations, ...checkTimers(file, source), ...checkFileWrites(file, source)];
+}
+
+/** Calls that create or rename a file, through a `Disk` or `node:fs`. */
+const fileWrites =
+  /\w*[dD]isk\s*\.rename\b|\bmode: "create"|(?<![.#])\b(?:openOrCreate|rename)(?=\()|\b(?:renameSync|(?:write|copy)File(?:Sync)?|createWriteStream)\b|\b(?:fs|promises)\.rename\b/g;
+/** The files that may make such calls. All others publish files through log/replace-file.ts. */
+const mayWriteFiles: readonly RegExp[] = [
+  // The disks, their locks and their trash.
+  /^src\/platform\/disk\/(?:disk[.-]|retrying-disk|lock-|trash)/,
+  // The log and its snapshots, which the simulator crashes at every call.
+  /^src\/log\/(?:replace-file|file-helpers|wal\/|retention\/retention|snapshots\/snapshots)/,
+  // Empty marker files.
+  /^src\/supervisor\/erase\./,
+  // Temporary files, which nothing reads after a crash.
+  /^src\/(?:platform\/disk\/plain-file|migrate\/spool|backups\/staging)\./,
+];
+
+function checkFileWrites(file: string, source: string): string[] {
+  if (mayWriteFiles.some((pattern) => pattern.test(file))) return [];
+  return [...new Set(source.match(fileWrites))].map(
+    (call) => `a power cut can undo ${call}: use log/replace-file.ts`,
+  );
 }
 
 /** What the fake timers of test runners replace. */

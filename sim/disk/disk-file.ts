@@ -79,7 +79,6 @@ export class SimFile implements DiskFile {
   }
 
   sync(done: DiskDone): void {
-    assert(this.#isWritable, "the file must be open for writing to sync");
     assert(!this.#isSyncing, "one sync at a time");
     const changes = this.#state.unsynced();
     this.#isSyncing = true;

@@ -1,3 +1,4 @@
+import { MemoryDisk } from "../../src/platform/disk/disk-memory.ts";
 import { silentLogger } from "../../src/platform/logger.ts";
 import type { HostProcess } from "../../src/platform/process.ts";
 import { assess } from "../../src/server/memory/assess.ts";
@@ -26,6 +27,7 @@ export function serverOf(
       replica: nodeProcess.durable!.replica,
       clock: nodeProcess.clock,
       net: sockets.netOf(nodeProcess.process),
+      disk: new MemoryDisk(nodeProcess.clock),
       logger: { ...silentLogger, error },
       relay: undefined,
       nodeId: nodeProcess.id,

@@ -1,4 +1,4 @@
-import { basename } from "node:path";
+import { basename, dirname } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Address, parseAddress } from "../base/address.ts";
 import { KvorumError } from "../base/errors.ts";
@@ -180,6 +180,8 @@ export class BackupRun {
     const names = new Set(set.map(({ file }) => basename(file)));
     for (const old of [name, ...(await filesOfSet(name))])
       if (!names.has(basename(old))) await removeIfExists(disk, old);
+    // A file of the old set that returned after a power cut would make the new one inconsistent.
+    await disk.syncDirectory(dirname(name));
     return set;
   }
 

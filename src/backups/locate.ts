@@ -1,4 +1,4 @@
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { UsageError } from "../base/errors.ts";
 import { isCode, removeIfExists } from "../log/file-helpers.ts";
 import { backupExtension } from "../log/snapshots/backup-name.ts";
@@ -26,12 +26,20 @@ export interface BackupLocation {
 export interface WritableLocation extends BackupLocation {
   /** Deletes a backup or an archived file, if it exists. */
   readonly remove: (file: string) => Promise<void>;
+  /** Makes the deletions durable. Absent for a bucket, where they already are. */
+  readonly sync?: () => Promise<unknown>;
 }
 
 /** Determines whether a path or S3 URL names a directory or a set of shard backups, and lists it if so. */
 export async function locateBackups(path: string): Promise<WritableLocation> {
   if (isS3(path)) return locateInBucket(path);
-  const local = { path, source: systemDisk, remove: (file: string) => removeIfExists(systemDisk, file) };
+  const changed = new Set<string>();
+  const remove = (file: string): Promise<void> => {
+    changed.add(dirname(file));
+    return removeIfExists(systemDisk, file);
+  };
+  const sync = (): Promise<unknown> => Promise.all(Array.from(changed, systemDisk.syncDirectory));
+  const local = { path, source: systemDisk, remove, sync };
   try {
     const files = (await systemDisk.list(path)).map((name) => join(path, name));
     return { ...local, files, archive: await archiveInDirectory(path) };

@@ -53,7 +53,7 @@ export function signOfUse(cluster: RemovableCluster, all: readonly StoredCluster
 
 /** Deletes a cluster's archived log and scheduled backups, and calls `onRemoved` after each file. */
 export async function removeCluster(
-  { archive, remove }: WritableLocation,
+  { archive, remove, sync }: WritableLocation,
   { clusterId, scheduled }: RemovableCluster,
   onRemoved: () => void,
 ): Promise<void> {
@@ -75,6 +75,7 @@ export async function removeCluster(
   });
   // The backups are last, so that an operator who notices a mistake can still interrupt the command.
   for (const file of scheduled) await remove(file).then(onRemoved);
+  await sync?.();
 }
 
 function finalName(file: string): string {

@@ -84,6 +84,6 @@ async function withStagedFiles<T>(
     }
     return await restore(files);
   } finally {
-    for (const file of files.flatMap((one) => [one, `${one}.partial`])) await removeIfExists(disk, file);
+    for (const file of files) await removeIfExists(disk, file);
   }
 }

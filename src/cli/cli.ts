@@ -1,7 +1,6 @@
 import { homedir } from "node:os";
 import { join } from "node:path";
 import type { Command } from "commander";
-import { systemFiles } from "../platform/disk/files.ts";
 import { addOneShotOptions, callOnce } from "./commands/one-shot.ts";
 import { runScript } from "./commands/script.ts";
 import { printer } from "./print/output.ts";
@@ -34,6 +33,6 @@ async function runShellOrCommand(
   const target = targetOf(options);
   const print = printer(options.json === true);
   if (!process.stdin.isTTY || !process.stdout.isTTY) return runScript(target, print);
-  const history = new ShellHistory(join(homedir(), ".kvorum_history"), systemFiles);
+  const history = new ShellHistory(join(homedir(), ".kvorum_history"));
   return runShell({ target, print, history, verbose: options.verbose === true });
 }

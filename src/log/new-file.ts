@@ -1,7 +1,7 @@
-import { dirname } from "node:path";
 import { KvorumError } from "../base/errors.ts";
 import type { Disk, DiskFile } from "../platform/disk/disk.ts";
-import { isCode, removeIfExists, syncFile, withFile } from "./file-helpers.ts";
+import { isCode, removeIfExists, withFile } from "./file-helpers.ts";
+import { publishFile, writeTemporary } from "./replace-file.ts";
 
 export interface NewFile<Result> {
   readonly disk: Disk;
@@ -34,16 +34,16 @@ export async function writePartial<Result>(options: NewFile<Result>): Promise<Re
   const { disk, file, isForced, fill, check } = options;
   const partial = partialOf(file);
   if (isForced) await removeIfExists(disk, partial);
-  const out = await create(disk, partial);
-  try {
-    await fill(out)
-      .then(() => syncFile(out))
-      .finally(() => out.close());
-    return await check(partial);
-  } catch (error) {
-    await removeIfExists(disk, partial);
-    throw error;
-  }
+  let result: Result | undefined;
+  const beforeRename = async (): Promise<void> => {
+    result = await check(partial);
+  };
+  await writeTemporary(disk, { temporary: partial, fill, beforeRename }).catch((error: unknown) => {
+    if (!isCode(error, "EEXIST")) throw error;
+    const reason = "another command is writing it, or was interrupted";
+    throw new KvorumError("ERR", `${partial} exists: ${reason}; remove it, or replace it with --force`);
+  });
+  return result as Result;
 }
 
 /** Durably renames a temporary file to `file`. Removes it if that fails. */
@@ -53,21 +53,10 @@ export async function renamePartial(
 ): Promise<void> {
   try {
     if (!isForced) await refuseExisting(disk, file);
-    await disk.rename(partial, file);
-    await disk.syncDirectory(dirname(file));
+    await publishFile(disk, partial, file);
   } catch (error) {
     await removeIfExists(disk, partial);
     throw error;
-  }
-}
-
-async function create(disk: Disk, partial: string): Promise<DiskFile> {
-  try {
-    return await disk.open(partial, { mode: "create" });
-  } catch (error) {
-    if (!isCode(error, "EEXIST")) throw error;
-    const reason = "another command is writing it, or was interrupted";
-    throw new KvorumError("ERR", `${partial} exists: ${reason}; remove it, or replace it with --force`);
   }
 }
 

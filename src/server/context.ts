@@ -3,6 +3,7 @@ import type { BufferPool } from "../base/memory/buffer-pool.ts";
 import type { ReplicatedLimits } from "../engine/replicated-limits.ts";
 import type { Relay } from "../peers/contract.ts";
 import type { Clock } from "../platform/clock.ts";
+import type { Disk } from "../platform/disk/disk.ts";
 import type { Logger } from "../platform/logger.ts";
 import type { Net, Stream, StreamHandler } from "../platform/net/net.ts";
 import type { Dialer } from "../platform/net/net-connect.ts";
@@ -252,6 +253,8 @@ export interface ServerParts {
   readonly replica: Replica;
   readonly clock: Clock;
   readonly net: Net;
+  /** The disk that has `aclfile`. */
+  readonly disk: Disk;
   /** Connects to the targets of MIGRATE. Defaults to the sockets of the operating system. */
   readonly dialer?: Dialer;
   readonly logger: Logger;

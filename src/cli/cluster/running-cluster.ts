@@ -20,7 +20,7 @@ export async function runLocalCluster(options: Omit<LocalOptions, "environment" 
   const { directory, plan } = options;
   const path = process.env[configFileVariable];
   const file = path === undefined ? undefined : await loadConfigFile(path);
-  const settings = new LocalSettings({ ...options, environment: process.env, file });
+  const settings = await LocalSettings.create({ ...options, environment: process.env, file });
   const colors = colorsFor(process.stderr);
   const paints = [colors.cyan, colors.yellow, colors.magenta, colors.green, colors.blue];
   const output = new LossyOutput(process.stderr, (lines, code) => print(lossText(lines, code)));

@@ -9,6 +9,7 @@ import {
   makeCertificate,
   readAuthority,
 } from "../../certificates/certificate.ts";
+import { replaceTextFile } from "../../log/replace-file.ts";
 import { systemDisk } from "../../platform/disk/disk-system.ts";
 import { systemFiles } from "../../platform/disk/files.ts";
 import { wholeNumberOf } from "../option-values.ts";
@@ -63,9 +64,9 @@ async function makeCertificates(directory: string, options: CertOptions): Promis
     return;
   }
   const authority = makeAuthority(authorityName, limits.certificateDaysMax);
-  save(join(directory, "ca"), authority);
-  save(join(directory, "node"), makeCertificate(authority, memberName, hostsIn(host), days));
-  save(join(directory, "client"), makeCertificate(authority, user, [], days));
+  await save(join(directory, "ca"), authority);
+  await save(join(directory, "node"), makeCertificate(authority, memberName, hostsIn(host), days));
+  await save(join(directory, "client"), makeCertificate(authority, user, [], days));
   await write(process.stdout, explanation(directory));
 }
 
@@ -99,7 +100,7 @@ async function issueCertificate(
   if (!renew && (await hasAny(directory, name)))
     throw new KvorumError("ERR", `${base}.crt exists: replace it with --renew`);
   const hosts = user === undefined ? hostsIn(host ?? hostsOf(read("node.crt"))) : [];
-  save(base, makeCertificate(authority, user ?? memberName, hosts, days));
+  await save(base, makeCertificate(authority, user ?? memberName, hosts, days));
   const { validTo } = new X509Certificate(authority.certificate);
   const outlivesCa = Date.parse(validTo) < Date.now() + days * 86_400_000;
   const warning = outlivesCa ? `It is valid only until its CA expires on ${validTo}.\n` : "";
@@ -121,10 +122,11 @@ async function hasAny(directory: string, ...names: readonly string[]): Promise<b
   return names.some((name) => files.includes(`${name}.crt`) || files.includes(`${name}.key`));
 }
 
-/** Writes `base`.crt and `base`.key, readable only by the owner. */
-function save(base: string, { certificate, key }: CertificateWithKey): void {
-  systemFiles.writePrivate(`${base}.crt`, certificate);
-  systemFiles.writePrivate(`${base}.key`, key);
+/** Writes `base`.crt and `base`.key. Neither is replaced until both are written, so a full disk leaves a matching pair. */
+function save(base: string, { certificate, key }: CertificateWithKey): Promise<void> {
+  return replaceTextFile(systemDisk, `${base}.crt`, certificate, {
+    beforeRename: () => replaceTextFile(systemDisk, `${base}.key`, key),
+  });
 }
 
 function explanation(directory: string): string {

@@ -11,39 +11,39 @@ import { ShellHistory } from "./history.ts";
 const folder = mkdtempSync(join(tmpdir(), "kvorum-history-"));
 after(() => rmSync(folder, { recursive: true }));
 
-test("history is restored in the next session, newest first", () => {
+test("history is restored in the next session, newest first", async () => {
   const path = join(folder, "plain");
-  const first = new ShellHistory(path, systemFiles);
-  assert.deepEqual(first.load(), []);
+  const first = new ShellHistory(path);
+  assert.deepEqual(await first.load(), []);
   for (const line of ["SET a 1", "", "  ", "AUTH secret", "GET a"]) first.add(line);
-  assert.deepEqual(new ShellHistory(path, systemFiles).load(), ["GET a", "SET a 1"]);
+  assert.deepEqual(await new ShellHistory(path).load(), ["GET a", "SET a 1"]);
   assert.equal(statSync(path).mode & 0o777, 0o600);
 });
 
-test("a history file readable by others is made private, and passwords in it are dropped", () => {
+test("a history file readable by others is made private, and passwords in it are dropped", async () => {
   const path = join(folder, "open");
   writeFileSync(path, "AUTH secret\nGET a\n");
   chmodSync(path, 0o644);
-  assert.deepEqual(new ShellHistory(path, systemFiles).load(), ["GET a"]);
+  assert.deepEqual(await new ShellHistory(path).load(), ["GET a"]);
   assert.equal(systemFiles.readText(path, 100), "GET a\n");
   assert.equal(statSync(path).mode & 0o777, 0o600);
 });
 
-test("only the most recent lines are kept, and overlong lines are dropped", () => {
+test("only the most recent lines are kept, and overlong lines are dropped", async () => {
   const path = join(folder, "long");
   const lines = Array.from({ length: limits.historyLines + 5 }, (_, i) => `GET ${i}`);
   writeFileSync(path, lines.join("\n"));
-  const history = new ShellHistory(path, systemFiles);
-  const loaded = history.load();
+  const history = new ShellHistory(path);
+  const loaded = await history.load();
   assert.equal(loaded.length, limits.historyLines);
   assert.equal(loaded.at(-1), "GET 5");
   history.add(`SET a ${"x".repeat(limits.historyLineCharactersMax)}`);
-  assert.equal(new ShellHistory(path, systemFiles).load()[0], `GET ${limits.historyLines + 4}`);
+  assert.equal((await new ShellHistory(path).load())[0], `GET ${limits.historyLines + 4}`);
 });
 
-test("an unwritable history file is reported once and the session continues", () => {
-  const history = new ShellHistory(join(folder, "no/such/folder"), systemFiles);
-  assert.throws(() => history.load(), { name: "KvorumError", message: /cannot write/ });
+test("an unwritable history file is reported once and the session continues", async () => {
+  const history = new ShellHistory(join(folder, "no/such/folder"));
+  await assert.rejects(history.load(), { name: "KvorumError", message: /cannot write/ });
   history.add("GET a");
 });
 

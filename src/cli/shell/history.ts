@@ -1,5 +1,7 @@
 import { limits } from "../../base/limits.ts";
-import type { Files } from "../../platform/disk/files.ts";
+import { replaceTextFile } from "../../log/replace-file.ts";
+import { systemDisk } from "../../platform/disk/disk-system.ts";
+import { systemFiles } from "../../platform/disk/files.ts";
 import { holdsSecret } from "../secrets.ts";
 
 /**
@@ -7,26 +9,25 @@ import { holdsSecret } from "../secrets.ts";
  */
 export class ShellHistory {
   readonly #path: string;
-  readonly #files: Files;
   /** Set to false after a write to the file fails. The shell then continues without saving history. */
   #isKept = true;
 
-  constructor(path: string, files: Files) {
+  constructor(path: string) {
     this.#path = path;
-    this.#files = files;
   }
 
   /**
    * Returns the saved history, newest first. Also rewrites the file with owner-only permissions and at most
-   * `limits.historyLines` lines. Throws `KvorumError` if it cannot be written.
+   * `limits.historyLines` lines. Rejects with `KvorumError` if it cannot be written.
    */
-  load(): string[] {
+  async load(): Promise<string[]> {
     const lines = this.#read()
       .split("\n")
       .filter((line) => isWorthKeeping(line))
       .slice(-limits.historyLines);
     try {
-      this.#files.writePrivate(this.#path, lines.map((line) => `${line}\n`).join(""));
+      const text = lines.map((line) => `${line}\n`).join("");
+      await replaceTextFile(systemDisk, this.#path, text, { modeMask: 0o600 });
     } catch (error) {
       this.#isKept = false;
       throw error;
@@ -37,7 +38,7 @@ export class ShellHistory {
   add(line: string): void {
     if (!this.#isKept || !isWorthKeeping(line)) return;
     try {
-      this.#files.appendPrivate(this.#path, `${line}\n`);
+      systemFiles.appendPrivate(this.#path, `${line}\n`);
     } catch {
       this.#isKept = false;
     }
@@ -45,7 +46,7 @@ export class ShellHistory {
 
   #read(): string {
     try {
-      return this.#files.readText(this.#path, limits.historyBytesMax);
+      return systemFiles.readText(this.#path, limits.historyBytesMax);
     } catch {
       // The file is missing or unreadable, so start with an empty history.
       return "";

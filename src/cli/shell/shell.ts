@@ -66,7 +66,7 @@ class Shell {
       output: process.stdout,
       terminal: true,
       completer: complete,
-      history: this.#loadHistory(),
+      history: await this.#loadHistory(),
       historySize: limits.historyLines,
       removeHistoryDuplicates: true,
     });
@@ -93,9 +93,9 @@ class Shell {
     return this.#connection.connect();
   }
 
-  #loadHistory(): string[] {
+  async #loadHistory(): Promise<string[]> {
     try {
-      return this.#options.history.load();
+      return await this.#options.history.load();
     } catch (error) {
       this.#notice(`the history cannot be saved: ${(error as Error).message}`);
       return [];

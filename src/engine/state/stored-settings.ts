@@ -73,7 +73,7 @@ export const aclFileRows = {
   fingerprint: "aclfile",
   /** Their names, separated by spaces. */
   names: "aclfile names",
-  /** A hash of the users that this member had when it last started, loaded or saved. */
+  /** A hash of the users that this member had when it last started, loaded or saved. ACL SAVE appends the next one until it ends. */
   ofMember: (id: string): string => `aclfile configured ${id}`,
 } as const;
 

@@ -6,6 +6,7 @@ import { reached } from "../../base/reached.ts";
 import { crc32 } from "../../platform/crc32.ts";
 import type { Disk, DiskError, DiskFile } from "../../platform/disk/disk.ts";
 import { isCode, isOutOfSpace, removeIfExists, syncFile, withFile, writeTo } from "../file-helpers.ts";
+import { replaceFile } from "../replace-file.ts";
 
 /**
  * Contents of a small, checksummed JSON file. `format` lets a release detect files written by newer releases.
@@ -59,20 +60,14 @@ export async function replaceSmallFile(
   const path = join(directory, name);
   const bytes = encode(value);
   assert(bytes.length <= limits.smallFileBytesMax, "the file must not exceed smallFileBytesMax");
+  const temporary = `${path}.new`;
   try {
-    await removeIfExists(disk, temporary(path));
-    await withFile(disk, temporary(path), { mode: "create" }, async (file) => {
-      await writeTo(file, [bytes], 0);
-      await syncFile(file);
-    });
-    await disk.rename(temporary(path), path);
+    await removeIfExists(disk, temporary);
+    await replaceFile(disk, path, { temporary, fill: (out) => writeTo(out, [bytes], 0) });
   } catch (error) {
-    if (!isOutOfSpace(error)) throw error;
-    await removeIfExists(disk, temporary(path));
+    if (!isOutOfSpace(error) || error.call === "syncDirectory") throw error;
     await overwriteInPlace(disk, path, bytes, error);
-    return;
   }
-  await disk.syncDirectory(directory);
 }
 
 /**
@@ -135,10 +130,6 @@ function currentText(text: string): string {
 function fieldsOf(text: string): string | undefined {
   const [, fields, checksum] = layout.exec(text) ?? [];
   return fields !== undefined && checksum === checksumOf(fields) ? fields : undefined;
-}
-
-function temporary(path: string): string {
-  return `${path}.new`;
 }
 
 async function readText(disk: Disk, path: string): Promise<string | undefined> {

@@ -9,6 +9,7 @@ import type { Logger } from "../../platform/logger.ts";
 import type { EntryId } from "../../raft/types.ts";
 import { readSmallFile, replaceSmallFile } from "../directory/small-file.ts";
 import { isOutOfSpace, removeIfExists } from "../file-helpers.ts";
+import { publishFile } from "../replace-file.ts";
 import { isRetainedName } from "../retention/retained-files.ts";
 import { HeldSnapshot } from "./held-snapshot.ts";
 import {
@@ -302,9 +303,8 @@ export class SnapshotStore {
 
   async #commitFile(path: string, file: string, kept: readonly ManifestEntry[]): Promise<void> {
     await this.#changeDirectory(async () => {
-      await this.#disk.rename(path, join(this.directory, file));
+      await publishFile(this.#disk, path, join(this.directory, file));
       await this.trash.renamed(join(this.directory, file));
-      await this.#disk.syncDirectory(this.directory);
       await this.#write(kept);
     });
   }

@@ -147,7 +147,7 @@ class MemoryFile implements DiskFile {
   }
 
   sync(done: DiskDone): void {
-    assert(this.#isOpen && this.#isWritable, "the file must be open for writing to sync");
+    assert(this.#isOpen, "the file must be open to sync");
     assert(!this.#isSyncing, "one sync at a time");
     this.#isSyncing = true;
     this.#clock.nextTurn(() => {

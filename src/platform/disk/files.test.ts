@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { chmodSync, mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
@@ -46,19 +46,16 @@ test("an unreadable file is reported with the reason", () => {
     message: /none: there is no such file$/,
   });
   assert.throws(() => systemFiles.readText(folder, 9), { message: /: it is a directory$/ });
-  assert.throws(() => systemFiles.writePrivate(join(folder, "no/file"), ""), {
+  assert.throws(() => systemFiles.appendPrivate(join(folder, "no/file"), ""), {
     name: "KvorumError",
     message: /^cannot write .*: there is no such file$/,
   });
 });
 
-test("private files are accessible only to their owner, even if they were not before", () => {
+test("a file that is created by appending is accessible only to its owner", () => {
   const path = join(folder, "private");
   systemFiles.appendPrivate(path, "a\n");
   assert.equal(statSync(path).mode & 0o777, 0o600);
-  chmodSync(path, 0o644);
-  systemFiles.writePrivate(path, "b\n");
-  assert.equal(statSync(path).mode & 0o777, 0o600);
   systemFiles.appendPrivate(path, "c\n");
-  assert.equal(systemFiles.readText(path, 10), "b\nc\n");
+  assert.equal(systemFiles.readText(path, 10), "a\nc\n");
 });

@@ -1,26 +1,13 @@
 import { isUtf8 } from "node:buffer";
-import { randomUUID } from "node:crypto";
-import {
-  appendFileSync,
-  chmodSync,
-  closeSync,
-  existsSync,
-  openSync,
-  readdirSync,
-  readSync,
-  renameSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from "node:fs";
+import { appendFileSync, closeSync, existsSync, openSync, readdirSync, readSync, statSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { TextDecoder } from "node:util";
 import { KvorumError } from "../../base/errors.ts";
 
 /**
- * Reads and writes small text files: configuration, users and the shell's history. Use disk.ts for the data
- * directory.
+ * Reads small text files: configuration, users and the shell's history. Use log/replace-file.ts to write one, and
+ * disk.ts for the data directory.
  */
 export interface Files {
   /** Reads a UTF-8 text file. Throws KvorumError if it is unreadable or larger than `bytesMax`. */
@@ -29,10 +16,6 @@ export interface Files {
   readSavedText(path: string, bytesMax: number): string;
   /** Like `readSavedText`, but lines that start with # may be in a legacy encoding such as Latin-1. */
   readCommentedText(path: string, bytesMax: number): string;
-  /** Writes a file that only its owner can read. Replaces an existing one. */
-  writePrivate(path: string, text: string): void;
-  /** Like `writePrivate`, but a crash or a full disk leaves either the old contents or the new ones. */
-  replacePrivate(path: string, text: string): void;
   /** Appends to a file. If the file is missing, it is created with owner-only permissions. */
   appendPrivate(path: string, text: string): void;
   exists(path: string): boolean;
@@ -66,25 +49,6 @@ export const systemFiles: Files = {
       if (isUtf8(bytes) || bytes.includes(0)) return decodeText(bytes);
       return decodeText(Buffer.from(bytes.toString("latin1").replace(/^[ \t]*#.*/gm, ""), "latin1"));
     });
-  },
-  writePrivate(path, text) {
-    try {
-      writeFileSync(path, text, { mode: ownerOnly });
-      // The `mode` option only applies to a new file, so also restrict an existing one.
-      chmodSync(path, ownerOnly);
-    } catch (error) {
-      throw fileError(`cannot write ${path}`, error);
-    }
-  },
-  replacePrivate(path, text) {
-    const temporary = `${path}.${randomUUID()}.tmp`;
-    try {
-      writeFileSync(temporary, text, { mode: ownerOnly, flag: "wx", flush: true });
-      renameSync(temporary, path);
-    } catch (error) {
-      if (existsSync(temporary)) rmSync(temporary);
-      throw fileError(`cannot write ${path}`, error);
-    }
   },
   exists: existsSync,
   list(path) {
@@ -146,7 +110,8 @@ function decodeText(bytes: Buffer): string {
   }
 }
 
-function fileError(what: string, error: unknown): KvorumError {
+/** Describes a failed file operation, such as "cannot write PATH", with its reason. */
+export function fileError(what: string, error: unknown): KvorumError {
   const { code, message } = error as NodeJS.ErrnoException;
   return new KvorumError("ERR", `${what}: ${reasons[code ?? ""] ?? message}`, { cause: error });
 }
@@ -158,5 +123,6 @@ const reasons: Readonly<Record<string, string>> = {
   EISDIR: "it is a directory",
   ENOTDIR: "there is no such file",
   EROFS: "the file system is read-only",
+  EBUSY: "it is a mount point; mount its directory instead",
   ENOSPC: "the disk is full",
 };

@@ -5,7 +5,8 @@ import { Engine } from "../../engine/engine.ts";
 import { SnapshotImage } from "../../engine/snapshot/image.ts";
 import type { RestoreOptions } from "../../log/check/restore.ts";
 import type { Backup } from "../../log/check/shard-set.ts";
-import { removeIfExists, withFile } from "../../log/file-helpers.ts";
+import { removeIfExists } from "../../log/file-helpers.ts";
+import { replaceFile } from "../../log/replace-file.ts";
 import {
   readSnapshotFile,
   SnapshotFileWriter,
@@ -13,7 +14,7 @@ import {
 } from "../../log/snapshots/snapshot-file.ts";
 import type { SnapshotStore } from "../../log/snapshots/snapshots.ts";
 import { type Clock, yieldToEventLoop } from "../../platform/clock.ts";
-import type { FileSource } from "../../platform/disk/disk.ts";
+import type { DiskFile, FileSource } from "../../platform/disk/disk.ts";
 import { loadSnapshot } from "./recovery.ts";
 
 /** The backup that is written into a data directory, and from which that directory is then restored. */
@@ -31,9 +32,8 @@ export async function writeState(
   name: string = stateFile,
 ): Promise<void> {
   const path = join(directory, name);
-  const partial = `${path}.partial`;
-  await removeIfExists(disk, partial);
-  await withFile(disk, partial, { mode: "create" }, async (file) => {
+  const temporary = `${path}.partial`;
+  const fill = async (file: DiskFile): Promise<void> => {
     const writer = new SnapshotFileWriter(file, clock);
     writer.isUnthrottled = true;
     await writer.begin(meta);
@@ -48,9 +48,9 @@ export async function writeState(
       image.close();
     }
     await writer.end();
-  });
-  await disk.rename(partial, path);
-  await disk.syncDirectory(directory);
+  };
+  await removeIfExists(disk, temporary);
+  await replaceFile(disk, path, { temporary, fill });
 }
 
 /** Loads a snapshot or backup into a new engine. */

@@ -4,8 +4,8 @@ import { limits } from "../../base/limits.ts";
 import { aclFileRows } from "../../engine/state/stored-settings.ts";
 import { UserRules } from "../../engine/state/users/user-rules.ts";
 import { defaultUser, roleMark } from "../../engine/state/users/users.ts";
+import { replaceTextFile, syncTextFile } from "../../log/replace-file.ts";
 import type { Timer } from "../../platform/clock.ts";
-import { systemFiles } from "../../platform/disk/files.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import { type CallArgument, catchUp } from "../../replica/caller.ts";
 import { type HeldClient, WaitList } from "../../replica/hold.ts";
@@ -29,6 +29,9 @@ type Change = readonly [name: string, rules: string];
  * The cluster records a fingerprint of the users that it loaded last, and of those that each member has. At
  * startup, a member loads its users only if the cluster has never loaded any, or if its own have changed. A
  * restart therefore does not undo ACL SETUSER, and a member with an outdated file cannot restore a revoked password.
+ *
+ * A crash must not make the file look edited. So a file is synced before its fingerprint is recorded, and ACL SAVE
+ * records the fingerprints of both the old and the new file before it replaces one with the other.
  */
 export class ConfiguredUsers {
   /** Whether clients have to wait, because this member has not yet decided whether to load its users. */
@@ -132,12 +135,24 @@ export class ConfiguredUsers {
         problem = `it would have more than ${limits.aclFileBytesMax} bytes`;
       try {
         if (problem !== undefined) throw new Error(`the file could not be loaded again: ${problem}`);
-        systemFiles.replacePrivate(path, text);
+        await replaceTextFile(this.#server.parts.disk, path, text, {
+          beforeRename: () => this.#beginSave(users),
+        });
       } catch (error) {
         throw new KvorumError("ERR", asReplyText(`The users were not saved: ${(error as Error).message}`));
       }
       await this.#store(users, [], anyFingerprint);
     });
+  }
+
+  /** Records the fingerprint of the users that are about to be saved, next to that of the current file. */
+  async #beginSave(users: readonly ConfiguredUser[]): Promise<void> {
+    const { access, parts, settings } = this.#server;
+    const own = this.#fingerprintsOf(parts.nodeId);
+    // A member without a fingerprint loads no file at startup.
+    if (own.length === 0) return;
+    const current = await access.passwords.find(digestOf(loadAclFile(settings.aclFile, "").users), own);
+    await this.#recordOwn(current ?? own[0]!, await access.passwords.hash(digestOf(users)));
   }
 
   /** Loads or skips the pending users, and decides again if another member has loaded its own meanwhile. */
@@ -154,21 +169,27 @@ export class ConfiguredUsers {
   }
 
   async #loadIfChanged(users: readonly ConfiguredUser[]): Promise<void> {
-    const { access, parts, clock } = this.#server;
-    const ownRow = aclFileRows.ofMember(parts.nodeId);
-    const [loaded, own] = [this.#row(aclFileRows.fingerprint), this.#row(ownRow)];
-    const matches = async (fingerprint: string): Promise<boolean> =>
-      fingerprint !== "" && (await access.passwords.find(digestOf(users), [fingerprint])) !== undefined;
-    const isLoaded = await matches(loaded);
-    const isUnchanged = await matches(own);
-    if (loaded === "" || (!isLoaded && !isUnchanged && own !== "")) {
+    const { access, parts, replica } = this.#server;
+    const loaded = this.#row(aclFileRows.fingerprint);
+    const own = this.#fingerprintsOf(parts.nodeId);
+    // Several members may share one file.
+    const saving = (replica.status?.configuration.members ?? []).flatMap(({ id }) =>
+      this.#fingerprintsOf(id).slice(1),
+    );
+    const matches = async (fingerprints: readonly string[]): Promise<boolean> =>
+      (await access.passwords.find(digestOf(users), fingerprints)) !== undefined;
+    const isLoaded = loaded !== "" && (await matches([loaded]));
+    const isUnchanged = await matches(own.slice(0, 1));
+    if (!isLoaded && !isUnchanged && (await matches(saving))) {
+      // Complete an interrupted ACL SAVE. The cluster's users are at least as new as the file.
+      await this.#store(users, [], loaded);
+      return;
+    }
+    if (loaded === "" || (!isLoaded && !isUnchanged && own.length > 0)) {
       await this.#replace(users, this.#row(aclFileRows.names).split(" "), loaded);
       return;
     }
-    if (!isUnchanged) {
-      const fingerprint = await access.passwords.hash(digestOf(users));
-      await this.#call(["KVORUM", "SETTINGS", "ALWAYS", Math.floor(clock.wallMs()), ownRow, fingerprint]);
-    }
+    if (!isUnchanged || own.length > 1) await this.#recordOwn(await access.passwords.hash(digestOf(users)));
     this.#pending = undefined;
     this.#unstoredHashes.clear();
     if (isLoaded) this.#ownDefault = undefined;
@@ -213,12 +234,36 @@ export class ConfiguredUsers {
     const fingerprint = await access.passwords.hash(digestOf(users));
     const names = users.map(({ name }) => name).join(" ");
     const args = ["KVORUM", "LOADUSERS", expected, fingerprint, parts.nodeId, names, ...changes.flat()];
+    await this.#syncFile();
     if ((await this.#call(args)) === 0) return false;
     this.#pending = undefined;
     this.#ownDefault = undefined;
     this.#unstoredHashes.clear();
     access.enforce();
     return true;
+  }
+
+  async #recordOwn(...fingerprints: readonly string[]): Promise<void> {
+    const { parts, clock } = this.#server;
+    const row = aclFileRows.ofMember(parts.nodeId);
+    await this.#syncFile();
+    await this.#call([
+      "KVORUM",
+      "SETTINGS",
+      "ALWAYS",
+      Math.floor(clock.wallMs()),
+      row,
+      fingerprints.join(" "),
+    ]);
+  }
+
+  #fingerprintsOf(member: string): string[] {
+    return this.#row(aclFileRows.ofMember(member)).match(/\S+/g) ?? [];
+  }
+
+  async #syncFile(): Promise<void> {
+    const { parts, settings } = this.#server;
+    if (settings.aclFile !== "") await syncTextFile(parts.disk, settings.aclFile);
   }
 
   /** Returns a user's rules with scrypt hashes for its plain-text passwords. Unchanged passwords keep their hashes. */

@@ -1,7 +1,9 @@
 import { join } from "node:path";
 import { formatAddress } from "../../base/address.ts";
 import { limits } from "../../base/limits.ts";
+import { replaceTextFile } from "../../log/replace-file.ts";
 import { type ConfigReading, readConfig } from "../../node/config.ts";
+import { systemDisk } from "../../platform/disk/disk-system.ts";
 import { systemFiles } from "../../platform/disk/files.ts";
 import { systemProcess } from "../../platform/process.ts";
 import { systemRandom } from "../../platform/random.ts";
@@ -37,20 +39,25 @@ export class LocalSettings {
   readonly environment: NodeJS.ProcessEnv;
   readonly password: string | undefined;
   /** The file from which the cluster secret comes, if any. */
-  readonly secretFile: string | undefined;
+  secretFile: string | undefined;
   readonly #options: LocalOptions;
 
-  constructor(options: LocalOptions) {
-    const { directory, plan, environment } = options;
+  private constructor(options: LocalOptions) {
     this.#options = options;
-    this.plan = plan;
+    this.plan = options.plan;
     this.environment = sharedEnvironment(options);
-    this.password = readVariable(environment, "KVORUM_REQUIREPASS")?.value;
-    const path = join(directory, "cluster-secret");
-    const secret = readVariable(environment, "KVORUM_CLUSTER_SECRET") ? undefined : this.#secret(path);
-    if (secret === undefined) return;
-    this.secretFile = path;
-    this.environment.KVORUM_CLUSTER_SECRET = secret;
+    this.password = readVariable(options.environment, "KVORUM_REQUIREPASS")?.value;
+  }
+
+  static async create(options: LocalOptions): Promise<LocalSettings> {
+    const settings = new LocalSettings(options);
+    if (readVariable(options.environment, "KVORUM_CLUSTER_SECRET")) return settings;
+    const path = join(options.directory, "cluster-secret");
+    const secret = await settings.#secret(path);
+    if (secret === undefined) return settings;
+    settings.secretFile = path;
+    settings.environment.KVORUM_CLUSTER_SECRET = secret;
+    return settings;
   }
 
   /** The memory that the members of one node share; Infinity without a container, or if the user has set that of each member. */
@@ -106,7 +113,7 @@ export class LocalSettings {
    * Returns the cluster secret stored in the directory. Generates one for a new cluster that requires a
    * client password.
    */
-  #secret(path: string): string | undefined {
+  async #secret(path: string): Promise<string | undefined> {
     try {
       return systemFiles.readText(path, 1024).trim();
     } catch (error) {
@@ -114,7 +121,7 @@ export class LocalSettings {
     }
     if (this.password === undefined || !this.plan.isNew) return undefined;
     const secret = systemRandom.bytes(32).toString("hex");
-    systemFiles.writePrivate(path, `${secret}\n`);
+    await replaceTextFile(systemDisk, path, `${secret}\n`);
     return secret;
   }
 }

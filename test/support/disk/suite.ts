@@ -170,7 +170,6 @@ export function diskSuite(name: string, make: () => Promise<{ disk: Disk; root: 
     await (await created(disk, `${root}/file`)).close();
     const file = await disk.open(`${root}/file`, { mode: "read" });
     assert.throws(() => file.write([], 0, () => {}), { name: "AssertionError" });
-    assert.throws(() => file.sync(() => {}), { name: "AssertionError" });
     await file.close();
     assert.throws(() => file.close(), { message: "a file is closed once" });
     assert.throws(() => file.read(Buffer.alloc(1), 0, 1, 0), {

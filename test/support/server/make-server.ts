@@ -1,3 +1,4 @@
+import { systemDisk } from "../../../src/platform/disk/disk-system.ts";
 import { silentLogger } from "../../../src/platform/logger.ts";
 import { type HostProcess, systemProcess } from "../../../src/platform/process.ts";
 import type { ServerParts } from "../../../src/server/context.ts";
@@ -47,6 +48,7 @@ export function makeServer(
 ): Server {
   const server: Server = new Server(
     {
+      disk: systemDisk,
       relay: undefined,
       process: sharedProcess,
       ...parts,
