@@ -462,7 +462,7 @@ test("the shell asks for a password if the server requires one", needsBoth, asyn
 
 test("start says where it serves and what to try next, and stops on a signal", async () => {
   const running = startKvorum(["start", "--memory", "--listen", "127.0.0.1:0"]);
-  const text = await running.sees(/Ctrl-C stops it/);
+  const text = await running.sees(/Try next/);
   const port = Number(/serves on 127\.0\.0\.1:(\d+) \(node n1, pid (\d+)\)/.exec(text)?.[1]);
   assert.match(text, new RegExp(`redis-cli -p ${port} `));
   assert.match(text, new RegExp(`nc 127\\.0\\.0\\.1 ${port}`));
@@ -471,8 +471,9 @@ test("start says where it serves and what to try next, and stops on a signal", a
   assert.equal((await runKvorum(["set", "greeting", "hello", ...at])).stdout, "OK\n");
   assert.equal((await runKvorum(["get", "greeting", ...at])).stdout, "hello\n");
   running.process.kill("SIGTERM");
-  const { code, stderr } = await running.ended;
+  const { code, stdout, stderr } = await running.ended;
   assert.equal(code, 0, stderr);
+  assert.doesNotMatch(stdout, /Ctrl-C/, "there is no terminal");
   const lines = stderr
     .trimEnd()
     .split("\n")
@@ -481,9 +482,16 @@ test("start says where it serves and what to try next, and stops on a signal", a
   assert.equal(lines.at(-1).msg, "stopped");
 });
 
+test("on a terminal, start says that Ctrl-C stops it", script, async () => {
+  const running = startAtTerminal(script.path, ["start", "--memory", "--listen", "127.0.0.1:0"], {});
+  await running.sees(/Ctrl-C stops it/);
+  await running.type("\x03", /stopped/);
+  assert.equal((await running.ended).code, 0);
+});
+
 test("a second signal aborts a shutdown that is waiting for a client", async () => {
   const running = startKvorum(["start", "--memory", "--listen", "127.0.0.1:0"]);
-  const text = await running.sees(/Ctrl-C stops it/);
+  const text = await running.sees(/Try next/);
   const port = Number(/serves on 127\.0\.0\.1:(\d+)/.exec(text)?.[1]);
   const client = net.connect(port, "127.0.0.1");
   // The client does not read these replies, so the node waits for it before it stops.

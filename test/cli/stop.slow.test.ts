@@ -146,7 +146,7 @@ test("a stop answers a client in its TLS handshake, and exits despite silent cli
     },
   );
   try {
-    const banner = await node.sees(/Ctrl-C/);
+    const banner = await node.sees(/Try next/);
     const ports = [...banner.matchAll(/(?:at port |serves on \S+:)(\d+)/g)].map(([, port]) => Number(port));
     assert.equal(new Set(ports).size, services.length + 1, banner);
     const log = await node.sees(/listening on/, "stderr");

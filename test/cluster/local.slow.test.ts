@@ -68,7 +68,7 @@ class Local {
   }
 }
 
-const serving = /Ctrl-C stops all nodes/;
+const serving = /Try next/;
 
 test("three nodes serve, their lines have prefixes, and Ctrl-C stops all gracefully", async () => {
   await using local = await Local.make();
@@ -76,7 +76,7 @@ test("three nodes serve, their lines have prefixes, and Ctrl-C stops all gracefu
   const banner = await running.sees(serving);
   assert.match(banner, /a cluster of 3 nodes is ready/);
   assert.equal(banner.match(/^ {2}n\d .*leader$/gm)?.length, 1, banner);
-  assert.equal(banner.match(/^Try next:\n(?: {2}.+\n){3}\n/m)?.length, 1, banner);
+  assert.equal(banner.match(/^Try next:\n(?: {2}.+\n){3}/m)?.length, 1, banner);
   assert.equal(await local.call(1, "SET", "a", "1"), "OK");
   assert.equal(await local.call(3, "GET", "a"), "1");
   const { code, stderr } = await local.stop();
@@ -116,7 +116,7 @@ test("every member of every shard serves the REST API if a port is given", async
   const args = ["--base-port", String(local.base), "--shards", "2", "--rest-port", String(first)];
   const banner = await local
     .startWith({ environment: { KVORUM_REQUIREPASS: "secret" } }, ...args)
-    .sees(/Ctrl-C/);
+    .sees(/Try next/);
   assert.match(banner, new RegExp(`^The REST API is at ports ${first} to `, "m"));
   for (let i = 0; i < 6; i++) {
     const url = `http://127.0.0.1:${first + i}/incr/count`;

@@ -22,7 +22,7 @@ test("the README's snippets and commands work with the cluster of npm start, who
   const [etcdPort, httpPort] = [port + 3, port + 6];
   const ports = [`--base-port=${port}`, `--etcd-port=${etcdPort}`, `--http-port=${httpPort}`];
   await using cluster = startKvorum(["cluster", `--dir=${folder.path}`, ...ports]);
-  await cluster.sees(/Ctrl-C stops all nodes/);
+  await cluster.sees(/Try next/);
   assert.equal(snippets.length, 2);
   for (const { code } of snippets.toReversed()) {
     const program = code.replace(/\b63(?:79|8[01])\b/g, (given) => String(port + Number(given) - 6379));

@@ -36,7 +36,7 @@ test("a plain kvorum cluster can be split, grows with --shards, and finds its sh
   assert.match((await runKvorum([...args, "--shards", "1"])).stderr, /holds 2 shards: .* kvorum shard merge/);
   const grown = startKvorum([...args, "--shards", "3"]);
   await using _ = stopping(grown);
-  const banner = await grown.sees(/Ctrl-C/);
+  const banner = await grown.sees(/Try next/);
   assert.match(banner, /a cluster of 3 shards is ready/);
   assert.match(banner, new RegExp(`2 +4096-8191 .* n1\\.2 127\\.0\\.0\\.1:${basePort + 2}\n`));
   assert.equal((await runKvorum(["get", "foo", "-c", `127.0.0.1:${basePort + 1}`])).stdout, "kept\n");
@@ -58,7 +58,7 @@ test("a restart with the same --shards does not undo a merge, and the directory 
   {
     const sharded = startKvorum(args);
     await using _ = stopping(sharded);
-    await sharded.sees(/Ctrl-C/);
+    await sharded.sees(/Try next/);
     const { code, stderr } = await runKvorum(["shard", "merge", "-c", `127.0.0.1:${basePort + 1}`]);
     assert.equal(code, 0, stderr);
   }
@@ -66,7 +66,7 @@ test("a restart with the same --shards does not undo a merge, and the directory 
   assert.equal(code, 0, stdout);
   const restarted = startKvorum(args);
   await using _ = stopping(restarted);
-  assert.match(await restarted.sees(/Ctrl-C/), /a single-node cluster is ready/);
+  assert.match(await restarted.sees(/Try next/), /a single-node cluster is ready/);
 });
 
 test("kvorum cluster --shards reports a refused split and prints its banner", async () => {
@@ -75,7 +75,7 @@ test("kvorum cluster --shards reports a refused split and prints its banner", as
   {
     const plain = startKvorum(args);
     await using _ = stopping(plain);
-    await plain.sees(/Ctrl-C/);
+    await plain.sees(/Try next/);
     using client = await RawClient.connect(basePort, "127.0.0.1");
     const lease = await client.call("LEASE", "GRANT", "600000");
     await client.call("LOCK", "ACQUIRE", "job", String(lease));

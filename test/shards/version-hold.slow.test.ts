@@ -111,7 +111,7 @@ test("a supervisor passes the hold to the members of all shards", async () => {
   const port = await reservePort(2);
   const args = ["cluster", "--nodes=1", "--shards=2", `--dir=${folder.path}`, `--base-port=${port}`];
   await using running = startKvorum(args, { environment: { KVORUM_ENGINE_VERSION_MAX: String(held) } });
-  await running.sees(/Ctrl-C/);
+  await running.sees(/Try next/);
   const status = JSON.parse(outputOf(await runKvorum(["status", "--json", "-c", `127.0.0.1:${port}`])));
   const { engineVersion, members, canRollBack } = status.engineVersionHold as VersionHold;
   assert.deepEqual([engineVersion, members, canRollBack], [held, ["n1", "n1.1"], true]);

@@ -46,8 +46,6 @@ Clients can connect to any node. A write is on ${disksText(majority)} before it 
 
 Try next:
 ${trialLines(info).join("\n")}
-
-Ctrl-C stops all nodes and keeps the data.
 `;
 }
 

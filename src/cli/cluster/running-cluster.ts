@@ -8,7 +8,7 @@ import type { PlannedNode } from "../../supervisor/local/plan.ts";
 import { memberStopMsMax } from "../../supervisor/member-process.ts";
 import { exitCodes, ReportedError } from "../failure.ts";
 import { lossText, textOfLine } from "../logger.ts";
-import { ownCommand } from "../print/banner.ts";
+import { ownCommand, printBanner } from "../print/banner.ts";
 import { colorsFor } from "../print/output.ts";
 import { shellQuote } from "../print/shell-quote.ts";
 import { oncePerInterrupt } from "../single-interrupt.ts";
@@ -64,7 +64,10 @@ export async function runLocalCluster(options: Omit<LocalOptions, "environment" 
       hasPassword: settings.password !== undefined,
       ports: cluster.machines.flatMap(({ config, shards }) => plannedPorts(config, shards)),
     };
-    new LossyOutput(process.stdout).write(clusterBanner(greeting, colorsFor(process.stdout)));
+    printBanner(
+      clusterBanner(greeting, colorsFor(process.stdout)),
+      "Ctrl-C stops all nodes and keeps the data.",
+    );
   });
   await cluster.ended;
   const isClean = await cluster.stop();

@@ -3,7 +3,6 @@ import { UsageError } from "../../base/errors.ts";
 import type { RunningNode } from "../../node/node.ts";
 import type { NodeConfig } from "../../node/node-config.ts";
 import type { Logger } from "../../platform/logger.ts";
-import { LossyOutput } from "../../platform/lossy-output.ts";
 import type { MemoryShare } from "../../server/memory/container.ts";
 import { ConfigError } from "../../settings/config-error.ts";
 import type { MemberRole } from "../../supervisor/member-config.ts";
@@ -11,7 +10,7 @@ import { type OpenPort, portsMessage, recordingPorts } from "../cluster/open-por
 import { exitSoon, onStopSignals } from "../cluster/stop-signals.ts";
 import { exitCodeOf, exitCodes } from "../failure.ts";
 import { advancedHeading } from "../help.ts";
-import { banner, ownCommand } from "../print/banner.ts";
+import { banner, ownCommand, printBanner } from "../print/banner.ts";
 import { colorsFor, ignoreOutputErrors } from "../print/output.ts";
 
 /**
@@ -146,7 +145,7 @@ async function runNode(
     logger.info(portsMessage(ports));
     // With a callback, `send` does not throw if the parent has just died.
     if (isSupervised) process.send?.("ready", () => {});
-    else printBanner(runner.node, config, ports);
+    else announce(runner.node, config, ports);
   }
   await runner.untilStopped();
   logger.info("stopped");
@@ -157,10 +156,10 @@ function removedExitCodeOf(text: string = String(exitCodes.failed)): number {
   throw new UsageError(`--removed-exit-code: expected a number from 0 to 255, got ${JSON.stringify(text)}`);
 }
 
-function printBanner(node: RunningNode, config: NodeConfig, ports: Iterable<OpenPort>): void {
+function announce(node: RunningNode, config: NodeConfig, ports: Iterable<OpenPort>): void {
   const program = ownCommand();
   const greeting = { config, address: node.address, ports, pid: process.pid, program };
-  new LossyOutput(process.stdout).write(banner(greeting, colorsFor(process.stdout)));
+  printBanner(banner(greeting, colorsFor(process.stdout)), "Ctrl-C stops it.");
 }
 
 /** Stops the node when its supervisor exits, because Ctrl-C could no longer reach it. */

@@ -3,6 +3,7 @@ import type { Colors } from "picocolors/types.js";
 import { isLoopback, parseAddress } from "../../base/address.ts";
 import { version } from "../../base/version.ts";
 import type { NodeConfig } from "../../node/node-config.ts";
+import { LossyOutput } from "../../platform/lossy-output.ts";
 import { type OpenPort, portLines } from "../cluster/open-ports.ts";
 import { shellQuote } from "./shell-quote.ts";
 
@@ -37,9 +38,12 @@ ${whereKept(config)}${portLines(ports, [{ host, port }])}
 Try next:
   redis-cli${server}${tls?.redisCli ?? ""}${password} set greeting "hello world"${tls ? "" : netcat}
   ${program} cli${connect}${tls?.kvorum ?? ""}
-
-Ctrl-C stops it.
 `;
+}
+
+/** Prints a banner. `stopHint` says what Ctrl-C does, so only a terminal gets it. */
+export function printBanner(text: string, stopHint: string): void {
+  new LossyOutput(process.stdout).write(process.stdout.isTTY ? `${text}\n${stopHint}\n` : text);
 }
 
 /** Returns the TLS options that each program needs to connect to `host`, or undefined if plaintext is allowed. */

@@ -19,7 +19,7 @@ import { plannedPorts } from "../cluster/planned-ports.ts";
 import { onStopSignals } from "../cluster/stop-signals.ts";
 import { ReportedError } from "../failure.ts";
 import { lossText, textOfLine } from "../logger.ts";
-import { ownCommand } from "../print/banner.ts";
+import { ownCommand, printBanner } from "../print/banner.ts";
 import { colorsFor } from "../print/output.ts";
 
 export interface RunOptions {
@@ -49,7 +49,7 @@ export async function runMachine(
     if (failure !== undefined) end(failure);
     if (isMarkedReady || failure !== undefined || [...processes.values()].some(({ isReady }) => !isReady))
       return;
-    if (!hasBanner) new LossyOutput(process.stdout).write(machineBanner(config, [...processes.keys()]));
+    if (!hasBanner) printBanner(machineBanner(config, [...processes.keys()]), "Ctrl-C stops all members.");
     hasBanner = true;
     if (supervisor.awaitsAssignments) return;
     isMarkedReady = true;
@@ -100,7 +100,5 @@ ${memory ? "Everything is kept in memory: it is gone when this process stops." :
 
 Try next:
   ${ownCommand()} shard ${next} -c ${connect}
-
-Ctrl-C stops all members.
 `;
 }
