@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
-import { copyFileSync, mkdirSync, writeFileSync } from "node:fs";
+import { copyFileSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { get, request } from "node:https";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -230,6 +230,15 @@ test("a directory's certificate authority renews node certificates, and replaces
   assert.notEqual(after.serialNumber, before.serialNumber);
   assert.equal(after.subjectAltName, before.subjectAltName);
   assert.ok(after.checkIssued(authority) && after.verify(authority.publicKey));
+});
+
+test("a renewal that cannot write the key keeps the certificate", async () => {
+  using folder = new TemporaryFolder();
+  const before = read(await makeCertificates(folder.path), "node.crt");
+  rmSync(join(folder.path, "node.key"));
+  mkdirSync(join(folder.path, "node.key"));
+  assert.match((await runKvorum(["cert", folder.path, "--renew"])).stderr, /cannot write .*node\.key/);
+  assert.equal(read(folder.path, "node.crt"), before);
 });
 
 test("renewed certificates take effect without a restart", async () => {
