@@ -197,13 +197,15 @@ export class EtcdServer implements CallHost {
     const found = this.#services.methods.get(path);
     if (found === undefined) throw unknownMethod(path);
     this.stats.began(path);
+    const { early } = this.#server.access;
+    if (early.lacksUsers && !path.startsWith("/grpc.health.")) throw etcdError(early.error);
     const permissions = this.#services.auth.check(client, pass);
     pass.permissions = permissions;
     pass.checkedUsers = this.#server.access.users;
     const method = permissions === undefined ? found : withPermissionCheck(found, permissions);
     if (!this.#hasHistory() && writesKeys.test(path) && !client.isUnauthenticated) this.#startHistory();
     if (needsLeader && this.#server.replica.availability.leaderlessMs > failoverGraceMs) throw noLeader;
-    if (!this.#server.access.early.isCaughtUp && changesCluster.test(path)) return this.#afterCatchUp(method);
+    if (!early.isCaughtUp && changesCluster.test(path)) return this.#afterCatchUp(method);
     return path === "/etcdserverpb.KV/Range" ? this.#firstRanges.afterHistoryStarts(method) : method;
   }
 
@@ -212,6 +214,7 @@ export class EtcdServer implements CallHost {
     const answer = async (call: Call, request: Buffer): Promise<void> => {
       const error = await catchUp(this.#server.replica);
       if (error !== "") throw etcdError(error);
+      await this.#server.access.early.untilUsersKnown();
       this.review(call);
       if (!call.isOver) method.answer!(call, request, 0, request.length);
     };

@@ -136,6 +136,7 @@ export async function readJson(
   stream: Stream,
 ): Promise<unknown> {
   if (!/^application\/json\b/i.test(request.headers["content-type"] ?? "")) throw noJson;
+  await server.access.early.untilUsersKnown();
   const isShort = Number(request.headers["content-length"]) <= limits.unauthenticatedRequestBytesMax;
   if (!isShort && (await senderOf(server, request, stream)) === undefined) throw unauthenticated;
   const body = new ByteCollector();

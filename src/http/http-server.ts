@@ -1,5 +1,6 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { type Address, isWildcardHost, type ListenAddress } from "../base/address.ts";
+import { KvorumError } from "../base/errors.ts";
 import { limits } from "../base/limits.ts";
 import { Bridge, drainAll } from "../platform/net/bridge.ts";
 import { listenOnAll } from "../platform/net/listener-set.ts";
@@ -281,6 +282,8 @@ function json(value: unknown, status = 200): Answer {
 
 function errorResponse(error: unknown): Answer {
   if (error instanceof HttpError) return json(error.answer, error.status);
+  if (error instanceof KvorumError)
+    return errorResponse(new HttpError(503, `${error.code} ${error.message}`));
   return { status: 500, text: `${error instanceof Error ? error.message : String(error)}\n` };
 }
 

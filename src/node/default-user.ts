@@ -4,12 +4,13 @@ import { ReplyError } from "../protocol/reply.ts";
 import { call, catchUp } from "../replica/caller.ts";
 import type { ServerContext } from "../server/context.ts";
 
+const pollMs = 10;
 const retryMs = 500;
 /** How long a reset waits for the removal of the stored password, which then continues in the background. */
 const removalMsMax = 1_000;
 
 /**
- * Startup tasks for the user "default": resetting it, and storing and checking `requirepass`. They need
+ * Startup tasks for the user "default": resetting it, and storing `requirepass`. They need
  * a leader, so they are retried until they succeed or the node stops.
  */
 export class DefaultUser {
@@ -66,34 +67,14 @@ export class DefaultUser {
     });
   }
 
-  /** Stores a hash of `requirepass` for nodes that join, or are restored, without that setting. */
+  /** Stores a hash of `requirepass`, for nodes that start without that setting and for this member's next start. */
   async recordRequirepass(): Promise<void> {
-    if ((await this.#untilCaughtUp()) !== "") return;
-    await this.#server.access.requirepass.inherited.record();
-  }
-
-  /** Logs an error if `requirepass` is set but has no effect, because ACL rules have overridden it. */
-  async checkRequirepass(source: string): Promise<void> {
-    const { access, settings, parts } = this.#server;
-    if (settings.requirepass === "") return;
-    if ((await this.#untilCaughtUp()) !== "" || !access.isDefaultChanged) return;
-    const { isOn, needsNoPassword, passwords } = access.users.get(defaultUser)!.rules;
-    const matches = (await access.passwords.find(Buffer.from(settings.requirepass), passwords)) !== undefined;
-    if (isOn && matches) return;
-    let reason = "has another password";
-    if (!isOn) reason = "is disabled";
-    else if (needsNoPassword) reason = "needs NO password";
-    parts.logger.error(
-      `requirepass (${source}) has no effect: the user default was changed with ACL and ${reason}; change it with ACL SETUSER, or restart one member with --reset-default-user`,
-    );
-  }
-
-  /** Resolves with "" once this member has every ACL change that was committed before, or with undefined if it stops. */
-  #untilCaughtUp(): Promise<string | undefined> {
-    const { replica, clock } = this.#server;
-    return poll(clock, { backoff: { minMs: retryMs }, isWanted: () => !this.#isStopping() }, async () =>
-      (await catchUp(replica)) === "" && !this.#isStopping() ? "" : undefined,
-    );
+    const { access, replica, clock } = this.#server;
+    const isWanted = (): boolean => !this.#isStopping();
+    await poll(clock, { backoff: { minMs: pollMs, maxMs: retryMs }, isWanted }, async () => {
+      return ((await catchUp(replica)) === "" && access.early.isCaughtUp) || undefined;
+    });
+    if (isWanted()) await access.requirepass.inherited.record();
   }
 
   /**

@@ -3,6 +3,7 @@ import { redisVersion } from "../engine/version.ts";
 import type { Arguments } from "../protocol/arguments.ts";
 import type { Command } from "../protocol/commands/definition.ts";
 import { commandNamed } from "../protocol/commands/table.ts";
+import { HOLD } from "../replica/hold.ts";
 import { noAuth } from "../server/admission.ts";
 import { clientHandlers } from "../server/commands/client/client.ts";
 import { connectionHandlers, promptConnectionHandlers } from "../server/commands/client/connection.ts";
@@ -51,7 +52,7 @@ export class SentinelCommands {
     this.#handlers = new Map(Object.entries(handlers));
   }
 
-  /** Executes one command. Returns false while the reply to the previous one is outstanding. */
+  /** Executes one command. Returns false if it has to wait, as for the reply to the previous one. */
   dispatch(connection: Connection, args: Arguments): boolean {
     if (connection.isWaiting) return false;
     const name = args.text(0).toLowerCase();
@@ -59,7 +60,8 @@ export class SentinelCommands {
     const command = handler && (commandNamed(name) ?? sentinelCommand);
     const refusal =
       malformedRequest(command, command, args) ||
-      connection.server.admission.refusalAtSentinel(connection, command!);
+      connection.server.admission.decideAtSentinel(connection, command!, args);
+    if (refusal === HOLD) return false;
     if (refusal === "") handler!(connection, args, command!);
     else if (isHttpRequest(args)) connection.close("whenSent");
     else connection.out.error(refusal);

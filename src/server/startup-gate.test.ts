@@ -21,7 +21,12 @@ function start(clock: VirtualTime, initial: Member) {
     done(member.isCaughtUp ? "" : "CLUSTERDOWN");
   const replica = Object.assign(memoryReplica(clock), { persistence: {}, barrier }, initial);
   const member: Member = replica;
-  const gate = new StartupGate({ replica, clock, settings: { writeTimeoutMs: 100 } as Settings });
+  const gate = new StartupGate({
+    access: { early: { lacksUsers: false } },
+    replica,
+    clock,
+    settings: { writeTimeoutMs: 100 } as Settings,
+  });
   clock.every(10, () => gate.poll());
   const isOpenAfter = async (changes: Member): Promise<boolean> => {
     Object.assign(member, changes);
@@ -56,7 +61,12 @@ test("the gate opens at a member whose disk is full, and at a node without a log
   using clock = new VirtualTime();
   const { isOpenAfter } = start(clock, {});
   assert.deepEqual([await isOpenAfter({}), await isOpenAfter({ unavailability: diskFull })], [false, true]);
-  const gate = new StartupGate({ replica: memoryReplica(clock), clock, settings: {} as Settings });
+  const gate = new StartupGate({
+    access: { early: { lacksUsers: false } },
+    replica: memoryReplica(clock),
+    clock,
+    settings: {} as Settings,
+  });
   gate.closeForLateLeader();
   assert.equal(gate.isOpen, true);
 });

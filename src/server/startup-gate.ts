@@ -7,6 +7,9 @@ import type { ServerContext } from "./context.ts";
 
 const pollIntervalMs = 10;
 
+type GateParts = Pick<ServerContext, "replica" | "clock" | "settings"> & {
+  readonly access: { readonly early: { readonly lacksUsers: boolean } };
+};
 type Task = (hasTimedOut: boolean) => void;
 
 /**
@@ -17,7 +20,7 @@ type Task = (hasTimedOut: boolean) => void;
  * serializable reads. The gate closes again whenever the member loads a snapshot from the leader.
  */
 export class StartupGate {
-  readonly #server: Pick<ServerContext, "replica" | "clock" | "settings">;
+  readonly #server: GateParts;
   readonly #onOpen: () => void;
   /** The delayed tasks, oldest first, and since when each has waited, in monotonic ms. */
   readonly #waiting = new Map<Task, number>();
@@ -29,7 +32,7 @@ export class StartupGate {
   #isStopped = false;
 
   /** `onOpen` is called before the first delayed task runs. */
-  constructor(server: Pick<ServerContext, "replica" | "clock" | "settings">, onOpen: () => void = () => {}) {
+  constructor(server: GateParts, onOpen: () => void = () => {}) {
     this.#server = server;
     this.#onOpen = onOpen;
     const { clock, settings, replica } = server;
@@ -41,7 +44,10 @@ export class StartupGate {
   }
 
   get isOpen(): boolean {
-    return this.#isStopped || (this.#hasStarted && !this.#server.replica.availability.isLoading);
+    const { access, replica } = this.#server;
+    return (
+      this.#isStopped || (this.#hasStarted && !replica.availability.isLoading && !access.early.lacksUsers)
+    );
   }
 
   /** If the gate has opened without a leader and there is one now, closes it until the member has caught up. */

@@ -10,28 +10,6 @@ async function login(port: number, password: string): Promise<string> {
   return String(await client.call("AUTH", password)).split(" ")[0]!;
 }
 
-test("requirepass that ACL rules have replaced is reported at startup, and CONFIG SET changes the password", async () => {
-  using folder = new TemporaryFolder();
-  {
-    await using node = await SpawnedNode.startIn(folder.path, "--requirepass", "first");
-    await using client = await RawClient.connect(node.port);
-    await client.call("AUTH", "first");
-    assert.equal(await client.call("ACL", "SETUSER", "default", "-flushall"), "OK");
-    assert.equal(await client.call("CONFIG", "SET", "requirepass", "second"), "OK");
-    assert.deepEqual(
-      [await login(node.port, "first"), await login(node.port, "second")],
-      ["-WRONGPASS", "OK"],
-    );
-  }
-  await using node = await SpawnedNode.startIn(folder.path, "--requirepass", "Zq9");
-  const log = await node.running.sees(
-    /requirepass \(--requirepass\) has no effect: .* another password/,
-    "stderr",
-  );
-  assert.doesNotMatch(log, /Zq9/);
-  assert.equal(await login(node.port, "second"), "OK");
-});
-
 test("--reset-default-user at one member restores access at all members", async () => {
   await using cluster = await Cluster.start("n1", "n2", "n3");
   await cluster.call("n1", "SET", "key", "value");

@@ -23,7 +23,14 @@ for (const [rule, expected] of [
     using subscriber = await RawClient.connect(server.port);
     using other = await RawClient.connect(server.port);
     const subscribed = subscriber.call("SUBSCRIBE", "news");
-    for (const line of ["PUBLISH news text", "PUBSUB CHANNELS", "MONITOR"])
+    for (const line of [
+      "PUBLISH news text",
+      "MONITOR",
+      "CONFIG GET dir",
+      "CLIENT LIST",
+      "SHUTDOWN",
+      "GET key",
+    ])
       assert.match(String(await other.call(...line.split(" "))), /^-LOADING/, line);
     const info = String(await other.call("INFO"));
     assert.deepEqual([info.includes("loading:1"), info.includes("keys=")], [true, false]);

@@ -122,6 +122,7 @@ test("a replica's password does not apply to its primary, but to a restored node
   await machines.stop(1, "SIGTERM");
   await machines.start(1);
   assert.equal(await isOpen(1), true);
+  assert.match(await machines.send(1, undefined, "ACL SETUSER default -flushall"), /^-ERR .* another member/);
   await machines.runAt(2, "backup", "all.kvorum");
   await machines.run("restore", "all.kvorum", "--data", "n3", "--id", "n3");
   for (const [expected, ...args] of [[false], [true, "--reset-default-user"], [true]] as const) {
@@ -129,4 +130,51 @@ test("a replica's password does not apply to its primary, but to a restored node
     assert.equal(await isOpen(3), expected);
     await machines.stop(3);
   }
+});
+
+test("a member that has missed changes of users judges logins on every port by the current ones", async () => {
+  await using machines = new Machines({ user: "shop", args: ["--requirepass", "admin"] });
+  const asAdmin = (...lines: string[]) => machines.send(1, undefined, "AUTH admin", ...lines);
+  await machines.start(1);
+  await asAdmin(
+    "ACL SETUSER shop on >revoked ~* &* +@all",
+    `SET b ${secretValue}`,
+    "SELECT 1",
+    `SET b ${secretValue}`,
+  );
+  await machines.start(2, "--replica-of", machines.address(1));
+  await machines.stop(2, "SIGTERM");
+  await asAdmin("ACL SETUSER shop resetpass >current");
+  let hasStarted = false;
+  const replies = new Set<string>();
+  const logIn = async (port: number, password: string): Promise<void> => {
+    const attempt = machines.attempt(2, password);
+    await until(async () => {
+      const isLast = hasStarted;
+      const reply = await converse(open(attempt, port), attempt, []);
+      if (reply !== "") replies.add(`${password} ${reply.split(/\s/)[0]}`);
+      return isLast;
+    });
+  };
+  const logins = [ports.client, ports.sentinel].flatMap((port) => [
+    logIn(port, "revoked"),
+    logIn(port, "current"),
+  ]);
+  await machines.start(2);
+  await machines.untilServing(2);
+  hasStarted = true;
+  await Promise.all(logins);
+  assert.deepEqual(replies, new Set(["revoked -WRONGPASS", "current +OK"]));
+
+  // Without a leader, the stored users can accept a password, but not reject one.
+  await machines.stop(2, "SIGTERM");
+  await machines.stop(1);
+  await machines.start(2, "--write-timeout", "500");
+  assert.equal(await homeProbes["redis, stale read"]!(machines.attempt(2, "current")), true);
+  const unknown = machines.attempt(2, "newer");
+  assert.match(await converse(open(unknown, ports.client), unknown, []), /^-CLUSTERDOWN/);
+  assert.match(await http(unknown, ports.http, "/metrics"), /CLUSTERDOWN/);
+  assert.match(await http(unknown, ports.etcd, "/metrics"), /no leader|timed out/);
+  const login = { name: "shop", password: "newer" };
+  assert.match(await http(unknown, ports.etcd, "/v3/auth/authenticate", login, ""), /"code":14/);
 });

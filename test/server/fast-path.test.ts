@@ -47,11 +47,9 @@ test("decideFast agrees with decide for every command", async () => {
       const conversation = await open();
       await send(conversation, 1, [start, "SET a 1"]);
       await send(conversation, 0, [change]);
-      const { admission, clients, access, replica, etcdDatabase, engineSettings } = conversation.server;
+      const { admission, clients, etcdDatabase, engineSettings } = conversation.server;
       if (isStarting) {
         // These rules of a starting member apply to only some commands, so they do not turn off the fast path.
-        Object.defineProperty(replica, "availability", { value: { readError: "LOADING users" } });
-        access.isUnproven = () => true;
         Object.defineProperty(etcdDatabase, "isPending", { value: true });
         engineSettings.decide = (_origin, _state, { name }) => (name === "select" ? "ERR not stored" : "");
       }

@@ -118,6 +118,11 @@ export const programLimits = {
    */
   startLeaderWaitMs: 3_000,
   /**
+   * How long a member that has loaded its data waits for a leader before it serves the users that it had when it
+   * stopped. A running leader connects much sooner.
+   */
+  startUsersWaitMs: 1_000,
+  /**
    * A starting member stops reading from a gRPC connection after this many bytes. HTTP/2 lets a client send
    * 64 KiB of request bodies before the server's first frame.
    */

@@ -167,7 +167,7 @@ export class StoredSettings {
     const count = Number(this.get(databasesRow)?.value);
     this.storedDatabases = count >= 1 && count <= limits.databasesMax ? count : undefined;
     this.#state.databases.grow(this.databases);
-    this.memberRenames = this.#valuesByMember(renamesRowPrefix);
+    this.memberRenames = this.valuesAfter(renamesRowPrefix);
     this.renames = this.memberRenames.size === 0 ? undefined : decodeRenames(...this.memberRenames.values());
     this.#encodingSizes = readEncodingSizes((name) => this.get(name)?.value);
     this.reloadMemory();
@@ -181,8 +181,8 @@ export class StoredSettings {
     if (this.advancedMs !== beforeMs) for (const listener of this.advanceListeners) listener();
   }
 
-  /** Returns the values that are not empty of the rows whose name is `prefix` and a member's ID. */
-  #valuesByMember(prefix: string): Map<string, string> {
+  /** Returns the values that are not empty of the rows whose name starts with `prefix`, by the rest of that name. */
+  valuesAfter(prefix: string): Map<string, string> {
     const rows = this.#rows;
     const values = new Map<string, string>();
     for (rows.seek(tables.settings, bytesOf(prefix, key)); rows.isAt(tables.settings); rows.next()) {
@@ -215,7 +215,7 @@ export class StoredSettings {
   reloadMemory(): void {
     const smallest = { processBytes: Number.POSITIVE_INFINITY, heapBytes: Number.POSITIVE_INFINITY };
     this.memberMemory.clear();
-    for (const [id, text] of this.#valuesByMember(memoryRowPrefix)) {
+    for (const [id, text] of this.valuesAfter(memoryRowPrefix)) {
       const memory = decodeMemberMemory(text);
       if (memory === undefined) continue;
       this.memberMemory.set(id, memory);

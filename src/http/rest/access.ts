@@ -61,10 +61,14 @@ export class TokenLogin {
   checkSender(request: IncomingMessage, stream: Stream, isInsecure: boolean): void {
     if (this.#isSecret) return;
     const { access } = this.#server;
-    if (this.command === undefined && access.userWithoutLogin(stream.certifiedName) === undefined)
-      throw noToken;
+    const isAnonymous =
+      this.command === undefined && access.userWithoutLogin(stream.certifiedName) === undefined;
+    const isKnownSender = stream.certifiedName !== undefined || isLocalRequest(request, stream);
+    if (access.early.lacksUsers && (isAnonymous || !isKnownSender))
+      throw new HttpError(503, access.early.error);
+    if (isAnonymous) throw noToken;
     if (isFromBrowser(request)) throw fromBrowser;
-    if (stream.certifiedName !== undefined || isLocalRequest(request, stream)) return;
+    if (isKnownSender) return;
     if (!isInsecure && !access.needsPassword) throw notLocal;
     // After DNS rebinding, a browser sends a GET that nothing distinguishes from that of a program.
     if (request.method === "GET" || request.method === "HEAD") throw remoteGet;

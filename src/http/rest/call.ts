@@ -10,6 +10,7 @@ import type { Command } from "../../protocol/commands/definition.ts";
 import { findCommand } from "../../protocol/commands/table.ts";
 import { RequestWriter } from "../../protocol/request-encoder.ts";
 import { readWholeCommand } from "../../protocol/whole-command.ts";
+import { startupCommands } from "../../server/access/early-clients.ts";
 import { isHttpRequest, subcommandOf } from "../../server/connection/request-errors.ts";
 import type { ServerContext } from "../../server/context.ts";
 import { HttpError } from "../http-error.ts";
@@ -62,11 +63,8 @@ export function callOf(
  */
 export function isAnsweredAtStart(server: ServerContext, target: Target, body: Buffer): boolean {
   const { isLoading, hasLeader } = server.replica.availability;
-  const isAnswered = ({ route, needsUsers, reachesClients, flags }: Command): boolean =>
-    route === "local" &&
-    !needsUsers &&
-    !reachesClients &&
-    (flags.includes("loading") || !(isLoading || hasLeader));
+  const isAnswered = ({ fullName, flags }: Command): boolean =>
+    startupCommands.has(fullName) && (flags.includes("loading") || !(isLoading || hasLeader));
   try {
     const { kind, commands } = callOf(server, target, body, []);
     return kind !== "transaction" && commands!.every(isAnswered);

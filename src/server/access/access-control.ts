@@ -23,6 +23,7 @@ import { describeClient } from "../commands/client/describe.ts";
 import type { ClientState } from "../connection/client-state.ts";
 import type { ClientContext, ServerContext } from "../context.ts";
 import { AccessLog, type DeniedRequest } from "./access-log.ts";
+import { ConfiguredPassword } from "./configured-password.ts";
 import { ConfiguredUsers } from "./configured-users.ts";
 import { EarlyClients } from "./early-clients.ts";
 import { type Caller, Logins } from "./logins.ts";
@@ -39,6 +40,7 @@ export class AccessControl {
   readonly passwords: Passwords = new Passwords();
   readonly logins: Logins;
   readonly configured: ConfiguredUsers;
+  readonly configuredPassword: ConfiguredPassword;
   readonly store: UserStore;
   readonly early: EarlyClients;
   readonly requirepass: StoredPassword;
@@ -49,7 +51,7 @@ export class AccessControl {
   #loadedChangeCount = -1;
   /** The value of `configured.provisional` when the users were last loaded. */
   #unstored: readonly ConfiguredUser[] | undefined;
-  /** Whether the user "default" has stored ACL rules. If so, `requirepass` is no longer its password. */
+  /** Whether the user "default" has stored ACL rules. If so, they hold its password instead of `requirepass`. */
   #isDefaultChanged = false;
   /** Whether every user has unrestricted permissions. */
   #isOpen = true;
@@ -62,8 +64,8 @@ export class AccessControl {
   /** The name in each client's TLS certificate. */
   readonly #certifiedNames = new WeakMap<ClientState, string>();
   /**
-   * Clients that are treated as "default" for now, because their certificate matched no user or they
-   * connected while the users were loading. They are assigned a user again once authentication is required.
+   * Clients that are treated as "default" for now, because their certificate matched no user. They are assigned a
+   * user again once authentication is required.
    */
   readonly #provisional = new WeakSet<ClientState>();
 
@@ -78,6 +80,7 @@ export class AccessControl {
     this.early = new EarlyClients(server);
     this.requirepass = new StoredPassword(server);
     this.configured = new ConfiguredUsers(server);
+    this.configuredPassword = new ConfiguredPassword(server);
     server.replica.store.users.onDenied = ({ reason, context, object, user, out }) => {
       const caller = out instanceof KeptReplyWriter ? out.caller : out;
       for (const client of server.clients.values())
@@ -159,15 +162,6 @@ export class AccessControl {
     return !rules.isOn || !rules.needsNoPassword;
   }
 
-  /**
-   * Whether a remote client is authenticated only provisionally: the ACL users, which may require a password,
-   * are not loaded yet.
-   */
-  isUnproven(state: ClientState): boolean {
-    const isOpen = this.#server.settings.requirepass === "";
-    return isOpen && this.#provisional.has(state) && !state.isLocal;
-  }
-
   /** Whether logging in as this user requires a secret. False if any password is accepted. */
   isSecured(name: string): boolean {
     if (name === defaultUser) return this.needsPassword;
@@ -214,9 +208,8 @@ export class AccessControl {
     state.user = user ?? defaultUser;
     state.isAuthenticated = user !== undefined;
     if (certifiedName !== undefined) this.#certifiedNames.set(state, certifiedName);
-    const isLoading = !this.#server.replica.availability.hasData;
     const isUnnamed = certifiedName !== undefined && this.userNamedBy(certifiedName) === undefined;
-    if (isLoading || isUnnamed) this.#provisional.add(state);
+    if (isUnnamed) this.#provisional.add(state);
     else this.#provisional.delete(state);
     this.early.authenticated(state);
   }
@@ -358,6 +351,7 @@ export class AccessControl {
   enforce(): void {
     const { users } = this;
     this.#hasServed ||= this.#server.replica.availability.hasData;
+    this.requirepass.history.follow();
     if (!this.#mustEnforce) return;
     this.#mustEnforce = false;
     for (const client of this.#server.clients.values()) {

@@ -1,33 +1,36 @@
 import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
 import { type TestContext, test } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { newPagePool } from "../../../test/support/engine/page-pool.ts";
 import { makeServer } from "../../../test/support/server/make-server.ts";
 import { MemoryNet } from "../../../test/support/server/memory-net.ts";
 import { TurnClock } from "../../../test/support/server/turn-clock.ts";
+import { until } from "../../../test/support/until.ts";
 import { Engine } from "../../engine/engine.ts";
 import { encodeRequest } from "../../protocol/request-encoder.ts";
 import { call } from "../../replica/caller.ts";
 import { MemoryReplica } from "../../replica/memory.ts";
 
 const [local, remote] = ["127.0.0.1:1", "192.0.2.1:1"];
-/** An admin command without `needsUsers`. Those with it, such as CONFIG SET, also wait for a local client. */
-const adminCommand = "SLOWLOG RESET";
 
 /** Starts a joining member on an in-memory network. Its consistent reads wait for `answerReads`. */
-async function startJoining(t: TestContext) {
+async function startJoining(t: TestContext, requirepass = "") {
   const clock = new TurnClock();
   const net = new MemoryNet(clock);
   const replica = new MemoryReplica(new Engine([1, 2], newPagePool()), clock);
   const reads: ((error: string) => void)[] = [];
   const barrier = (_: unknown, done: (error: string) => void) => reads.push(done);
   Object.assign(replica, { persistence: {}, barrier });
-  const server = makeServer({ replica, clock, net }, {});
+  const server = makeServer({ replica, clock, net }, { requirepass });
   Object.assign(server.parts, { isJoining: () => true });
   await server.listen("127.0.0.1", 1);
   const settle = async (): Promise<void> => {
-    await setImmediate();
-    clock.run(() => false);
+    for (let turn = 0; turn < 3; turn++) {
+      await setImmediate();
+      clock.advance(10);
+      clock.run(() => false);
+    }
   };
   t.after(async () => {
     for (const { stream } of server.clients.values()) stream.destroy();
@@ -35,8 +38,8 @@ async function startJoining(t: TestContext) {
     await server.close();
   });
 
-  /** Sends a command on a new connection, and returns the client with the text that it has received. */
-  const send = async (remoteAddress: string, line: string): Promise<{ readonly text: string }> => {
+  /** Sends commands on a new connection, and returns the client with the text that it has received. */
+  const send = async (remoteAddress: string, ...lines: string[]): Promise<{ readonly text: string }> => {
     const client = {
       text: "",
       connected() {},
@@ -48,7 +51,10 @@ async function startJoining(t: TestContext) {
         return true;
       },
     };
-    net.connect({ port: 1, handler: client }, { remoteAddress }).write(encodeRequest(line.split(" ")));
+    const bytes = Buffer.concat(
+      lines.map((line) => (line.endsWith("\n") ? Buffer.from(line) : encodeRequest(line.split(" ")))),
+    );
+    net.connect({ port: 1, handler: client }, { remoteAddress }).write(bytes);
     await settle();
     return client;
   };
@@ -56,26 +62,72 @@ async function startJoining(t: TestContext) {
     for (const done of reads.splice(0)) done(error);
     return settle();
   };
-  return { replica, send, answerReads };
+  const setUser = async (...words: string[]): Promise<void> =>
+    assert.equal(await call(replica, ["KVORUM", "USER", ...words]), "OK");
+  return { server, send, answerReads, setUser, settle };
 }
 
-for (const [outcome, rules, error, expected] of [
-  ["executes it if the users allow it", "on nopass +@all", "", /^\+OK/],
-  ["rejects it if the default user is disabled", "off", "", /^-NOAUTH/],
-  ["rejects it if the default user lacks permission", "on nopass +@all -@admin", "", /^-NOPERM/],
-  ["rejects it if the leader is unreachable", "on nopass +@all", "CLUSTERDOWN no leader", /^-CLUSTERDOWN/],
+for (const [outcome, rules, expected] of [
+  ["executes it if the users allow it", "on nopass +@all", /^\+OK/],
+  ["rejects it if the default user is disabled", "off", /^-NOAUTH/],
+  ["rejects it if the default user lacks permission", "on nopass -@all", /^-NOPERM/],
 ] as const)
-  test(`a joining member holds a remote admin command, and ${outcome}`, async (t) => {
-    const { replica, send, answerReads } = await startJoining(t);
-    const client = await send(remote, adminCommand);
-    assert.equal(client.text, "");
-    assert.equal(await call(replica, ["KVORUM", "USER", "default", ...rules.split(" ")]), "OK");
-    await answerReads(error);
-    assert.match(client.text, expected);
+  test(`a joining member holds a command of any client, and ${outcome}`, async (t) => {
+    const { send, answerReads, setUser } = await startJoining(t);
+    const clients = [];
+    for (const address of [local, remote])
+      for (const line of ["SLOWLOG RESET", "CONFIG SET maxclients 100", "SELECT 1", "MULTI"])
+        clients.push(await send(address, line));
+    for (const { text } of clients) assert.equal(text, "");
+    await setUser("default", ...rules.split(" "));
+    await answerReads("");
+    for (const { text } of clients) assert.match(text, expected);
   });
 
-test("a joining member holds neither a local admin command nor a remote PING", async (t) => {
+test("a joining member reports its progress, but nothing else", async (t) => {
   const { send } = await startJoining(t);
-  assert.equal((await send(local, adminCommand)).text, "+OK\r\n");
   assert.equal((await send(remote, "PING")).text, "+PONG\r\n");
+  assert.match((await send(remote, "CLIENT SETNAME a", "INFO server")).text, /kvorum_version/);
+  assert.equal((await send(remote, "KVORUM STATUS")).text, "");
+  assert.equal((await send(remote, "WHO_IS_LEADER\n")).text, "");
+  assert.match((await send(local, "PING\n")).text, /PONG/);
 });
+
+test("a joining member neither accepts nor rejects a login before it has the users", async (t) => {
+  const { server, send, answerReads, setUser, settle } = await startJoining(t);
+  const logins = [
+    ["AUTH shop right", /^\+OK/],
+    ["AUTH shop right\n", /^OK/],
+    ["HELLO 2 AUTH shop right", /^\*14/],
+    ["AUTH shop wrong", /^-WRONGPASS/],
+    ["AUTH right", /^\+OK/],
+    ["AUTH default wrong", /^-WRONGPASS/],
+  ] as const;
+  const clients = await Promise.all(logins.map(([line]) => send(local, line)));
+  await answerReads("CLUSTERDOWN no leader");
+  assert.deepEqual([clients.map(({ text }) => text).join(""), server.stats.wrongLogins], ["", 0]);
+  for (const name of ["shop", "default"]) await setUser(name, "on", `#${sha256("right")}`, "+@all");
+  await send(local, "AUTH last");
+  await answerReads("");
+  await until(async () => {
+    await settle();
+    return clients.every(({ text }) => text !== "");
+  });
+  for (const [i, [line, expected]] of logins.entries()) assert.match(clients[i]!.text, expected, line);
+});
+
+test("a joining member's own password shows its progress, but executes nothing if it is outdated", async (t) => {
+  const { send, answerReads, setUser, settle } = await startJoining(t, "outdated");
+  const anonymous = await send(local, "INFO");
+  const operator = await send(remote, "AUTH outdated", "INFO server", "SLOWLOG RESET");
+  assert.equal(anonymous.text, "");
+  assert.match(operator.text, /^\+OK\r\n\$\d+\r\n# Server[^+-]*.*\r\n\r\n$/s);
+  await setUser("default", "resetpass", `#${sha256("current")}`);
+  await answerReads("");
+  await until(async () => (await settle()) ?? operator.text.endsWith("-NOAUTH Authentication required.\r\n"));
+  assert.match(anonymous.text, /^-NOAUTH/);
+});
+
+function sha256(text: string): string {
+  return createHash("sha256").update(text).digest("hex");
+}

@@ -1,12 +1,19 @@
+import { limits } from "../../base/limits.ts";
+import { defaultUser } from "../../engine/state/users/users.ts";
+import { isSameSecret } from "../../platform/hmac.ts";
+import { poll } from "../../platform/retry.ts";
+import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
+import { ReplyError } from "../../protocol/reply.ts";
 import { type CallOptions, catchUp } from "../../replica/caller.ts";
 import { type HeldClient, type HOLD, WaitList } from "../../replica/hold.ts";
 import type { ClientState } from "../connection/client-state.ts";
 import type { ClientContext, ServerContext } from "../context.ts";
+import { errorOfReply } from "./user-store.ts";
 
 /** How a client was authenticated while the member's users may have been outdated. */
 export interface EarlyLogin {
-  /** The users against which it was last checked. */
+  /** The users against which it was last checked; undefined if the member had none. */
   users: unknown;
   /** Absent if the client has sent none. */
   readonly password?: Buffer;
@@ -15,31 +22,57 @@ export interface EarlyLogin {
 }
 
 const usersChanged = "CLUSTERDOWN the users have changed: this was not applied, try again";
+const usersUnknown =
+  "LOADING this member does not know the current users yet: try again, or use another member";
+const pollMs = 10;
+
+/** The commands that report the progress of a start, and those that clients send before them. */
+export const startupCommands: ReadonlySet<string> = new Set([
+  "client|setinfo",
+  "client|setname",
+  "command|docs",
+  "hello",
+  "info",
+  "kvorum|status",
+  "ping",
+  "quit",
+  "reset",
+]);
 
 /**
  * A member that has just started may not know the current users: it is new, or they changed while it was down.
- * Until it has caught up with the leader once, logins are therefore provisional, and commands that need the
- * leader anyway wait before they are authorized.
+ * It passes through these states:
+ *
+ *     lacks users    It is loading, joining or waiting for the leader. It executes only `startupCommands`, and
+ *                    neither accepts nor rejects any login but that with its own `requirepass`
+ *     stored users   It has not reached the leader in time, and serves the users that it had when it stopped.
+ *                    Commands that need the leader anyway, and failed logins, wait for the current users
+ *     caught up      It has had the current users. The earlier logins are checked again
  */
 export class EarlyClients {
   readonly #server: ServerContext;
   #isCaughtUp: boolean;
+  /** Whether the member has reached the leader. It is caught up once its `requirepass` is in effect too. */
+  #hasReachedLeader: boolean;
+  #isReading = false;
+  /** The monotonic time since which the member has had complete data. */
+  #loadedMs: number | undefined;
   /** Whether any client may still have an `EarlyLogin`. */
   #hasLogins = true;
-  /** The clients that wait until the users are loaded. */
-  readonly #awaitingLoad: WaitList;
-  /** Like `#awaitingLoad`, but without a timeout, because client libraries do not repeat a subscription that has failed. */
-  readonly #subscribers: WaitList;
+  /** The clients that wait until the member has users. */
+  readonly #awaitingUsers: WaitList;
+  /** Like `#awaitingUsers`, but without a timeout, because client libraries do not repeat a login or a subscription. */
+  readonly #connecting: WaitList;
 
   constructor(server: ServerContext) {
     const { clock, settings, replica } = server;
     this.#server = server;
-    this.#subscribers = new WaitList(clock, "subscription");
-    this.#awaitingLoad = new WaitList(clock, "loading", (sinceMs) =>
-      clock.monotonicMs() - sinceMs < settings.writeTimeoutMs ? undefined : replica.availability.readError,
+    this.#connecting = new WaitList(clock, "connecting");
+    this.#awaitingUsers = new WaitList(clock, "loading", (sinceMs) =>
+      clock.monotonicMs() - sinceMs < settings.writeTimeoutMs ? undefined : this.error,
     );
-    this.#isCaughtUp = replica.persistence === undefined;
-    replica.availability.onCaughtUp(() => this.#caughtUp());
+    this.#isCaughtUp = this.#hasReachedLeader = replica.persistence === undefined;
+    replica.availability.onCaughtUp(() => this.#reachedLeader());
   }
 
   /** Whether this member has had the cluster's current users at some time since it started. */
@@ -47,17 +80,47 @@ export class EarlyClients {
     return this.#isCaughtUp;
   }
 
-  /** Whether this member is loading its data at its start, and so cannot know who may read it. */
+  /** Whether this member cannot tell yet who may use it. */
   get lacksUsers(): boolean {
-    return !this.#isCaughtUp && this.#isLoading;
+    const { access, coarseMs, parts, replica, settings } = this.#server;
+    this.#checkSoleVoter();
+    if (access.configured.isStarting) return true;
+    if (this.#isCaughtUp) return false;
+    this.#loadedMs = this.#isLoading ? undefined : (this.#loadedMs ?? coarseMs);
+    if (this.#loadedMs === undefined || parts.isJoining?.() || access.configuredPassword.isPending)
+      return true;
+    const waitMs = replica.availability.hasLeader ? settings.writeTimeoutMs : limits.startUsersWaitMs;
+    return coarseMs - this.#loadedMs < waitMs;
+  }
+
+  /** The transient error for a request that cannot wait until the member has users. */
+  get error(): string {
+    return this.#server.replica.availability.readError ?? usersUnknown;
+  }
+
+  /** Whether a member that lacks users accepts a login for now, so that the operator can follow its start. */
+  acceptsLogin(name: string, password: Buffer): boolean {
+    const { access, settings } = this.#server;
+    const isInEffect = this.#isLoading || (!access.isDefaultChanged && access.requirepass.isConfiguredOne);
+    const { requirepass } = settings.initial;
+    return name === defaultUser && isInEffect && requirepass !== "" && isSameSecret(requirepass, password);
+  }
+
+  /** Resolves once the member has users. Rejects with KvorumError if it is loading, or after the write timeout. */
+  async untilUsersKnown(): Promise<void> {
+    const { clock, settings } = this.#server;
+    if (this.lacksUsers)
+      await poll(clock, { timeoutMs: settings.writeTimeoutMs, backoff: { minMs: pollMs } }, async () => {
+        this.#requestUsers();
+        return this.#isLoading || !this.lacksUsers || undefined;
+      });
+    if (this.lacksUsers) throw errorOfReply(new ReplyError(this.error));
   }
 
   /** Records that a client was given a user. */
   authenticated(state: ClientState, password?: Buffer): void {
-    this.#checkSoleVoter();
-    state.earlyLogin = this.#isCaughtUp
-      ? undefined
-      : { users: this.#server.access.users, ...(password && { password }) };
+    const users = this.lacksUsers ? undefined : this.#server.access.users;
+    state.earlyLogin = this.#isCaughtUp ? undefined : { users, ...(password && { password }) };
   }
 
   /**
@@ -66,7 +129,7 @@ export class EarlyClients {
    */
   review(state: ClientState): Promise<void> | undefined {
     const login = state.earlyLogin;
-    if (login === undefined || this.#isLoading) return undefined;
+    if (login === undefined || this.#isLoading || this.lacksUsers) return undefined;
     if (login.check !== undefined) return login.check;
     const { access } = this.#server;
     const { users } = access;
@@ -85,7 +148,29 @@ export class EarlyClients {
     return login.check;
   }
 
-  /** Returns "" if a command may be executed, an error, or HOLD. `client` is absent for an etcd request. */
+  /** Holds or refuses a command while the member lacks users. Returns "" if it does not, or may execute it anyway. */
+  awaitUsers(
+    client: HeldClient,
+    state: ClientState,
+    command: Command,
+    args: Arguments,
+  ): typeof HOLD | string {
+    if (state.port.isPreauthenticated || !this.lacksUsers) return "";
+    if (this.#precedesUsers(state, command, args)) return "";
+    const { flags, group, route, whileSubscribed } = command;
+    if (this.#isLoading && !flags.includes("loading")) return this.error;
+    const setsUpConnection = group === "connection" || route === "transaction" || whileSubscribed;
+    return setsUpConnection && !flags.includes("admin")
+      ? this.hold(client)
+      : this.#holdIn(this.#awaitingUsers, client);
+  }
+
+  /** Holds a client's request until the member has users, without a timeout. */
+  hold(client: HeldClient): typeof HOLD | string {
+    return this.#holdIn(this.#connecting, client);
+  }
+
+  /** Returns "" if the stored users may authorize a command, an error, or HOLD. `client` is absent for an etcd request. */
   decide(
     origin: HeldClient & { readonly request?: CallOptions },
     command: Command,
@@ -93,14 +178,10 @@ export class EarlyClients {
   ): typeof HOLD | string {
     const error = origin.hold.errorOf("currentUsers");
     if (error === usersChanged) return error;
-    if (this.#isCaughtUp) return "";
     this.#checkSoleVoter();
-    if (this.lacksUsers && !client?.state.port.isPreauthenticated && command.reachesClients)
-      return (command.subscribes ? this.#subscribers : this.#awaitingLoad).hold(origin);
     const options = origin.request ?? {};
-    if (this.#isCaughtUp || this.#isLoading || !this.#needsCurrentUsers(command, options, client?.state))
-      return "";
-    if (error !== undefined) return command.whileSubscribed ? this.#subscribers.hold(origin) : error;
+    if (this.#isCaughtUp || this.#isLoading || !needsCurrentUsers(command, options, client?.state)) return "";
+    if (error !== undefined) return error;
     const held = new WaitList(this.#server.clock, "currentUsers");
     void this.#catchUp(held, options, client === undefined);
     return held.add(origin);
@@ -108,47 +189,53 @@ export class EarlyClients {
 
   /** Like `decide`, for a command of another shard, which stays available while this member's shard has no leader. */
   decideForwarded(client: ClientContext & HeldClient, command: Command): typeof HOLD | string {
-    const { replica, parts } = this.#server;
-    if (this.#isCaughtUp || (!replica.availability.hasLeader && !parts.isJoining?.())) return "";
-    return this.decide(client, command, client);
+    return this.#server.replica.availability.hasLeader ? this.decide(client, command, client) : "";
   }
 
-  /** Releases the commands that wait for the load, and reviews the logins of idle clients. Call it periodically. */
+  /** Releases the clients that wait for the users, and reviews the logins of idle clients. Call it periodically. */
   tick(): void {
-    if (!this.#isLoading) for (const list of [this.#awaitingLoad, this.#subscribers]) list.release();
-    this.#reviewAll();
-  }
-
-  #reviewAll(): void {
+    if (!this.#isCaughtUp && !this.#isLoading) this.#server.access.configuredPassword.checkStoredUsers();
+    if (this.lacksUsers) return;
+    this.#awaitingUsers.release();
+    this.#connecting.release();
     if (!this.#hasLogins || this.#isLoading) return;
-    const { clients } = this.#server;
     this.#hasLogins = !this.#isCaughtUp;
-    for (const { state } of clients.values()) {
+    for (const { state } of this.#server.clients.values()) {
       void this.review(state);
       this.#hasLogins ||= state.earlyLogin !== undefined;
     }
   }
 
-  #needsCurrentUsers(command: Command, { readMode }: CallOptions, state: ClientState | undefined): boolean {
-    const { access, parts } = this.#server;
-    if (state?.port.isPreauthenticated) return false;
-    const transaction = state?.transaction;
-    if (transaction !== undefined && command.insideMulti !== "commit" && command.prefix !== "session")
-      return false;
-    const { needsUsers } = command;
-    if (needsUsers === "always" || transaction?.mayWrite) return true;
-    // A member that is joining has no users of its own yet. Others serve their old data to their old users.
-    if (parts.isJoining?.() !== true) return needsUsers === "asRead" && readMode !== "stale";
-    if (needsUsers !== undefined) return true;
-    return command.flags.includes("admin") && state?.isLocal === false && !access.needsPassword;
+  /** Whether a member that lacks users executes a command. */
+  #precedesUsers(state: ClientState, { fullName, flags }: Command, args: Arguments): boolean {
+    const credentials = credentialsOf(fullName, args);
+    if (credentials !== undefined) return this.acceptsLogin(...credentials);
+    if (!startupCommands.has(fullName) || this.#server.access.isUnauthenticated(state)) return false;
+    return !flags.includes("admin") || state.isLocal || state.earlyLogin?.password !== undefined;
+  }
+
+  #holdIn(list: WaitList, client: HeldClient): typeof HOLD | string {
+    this.#requestUsers();
+    return list.hold(client);
+  }
+
+  /** Starts to catch up, so that a waiting client need not wait for the next periodic attempt. */
+  #requestUsers(): void {
+    const { access, replica } = this.#server;
+    access.configured.tick();
+    if (this.#isReading || this.#hasReachedLeader || this.#isLoading) return;
+    this.#isReading = true;
+    void catchUp(replica).then(() => {
+      this.#isReading = false;
+    });
   }
 
   async #catchUp(held: WaitList, { readMode, readQuorum = 0 }: CallOptions, isEtcd: boolean): Promise<void> {
     const { access } = this.#server;
     const { users } = access;
     let error = await catchUp(this.#server.replica, readMode === "quorum" ? { readMode, readQuorum } : {});
-    // An etcd request is authorized only when it arrives, so it must fail if the users have changed since.
-    if (error === "" && isEtcd && users !== access.users) error = usersChanged;
+    // An etcd request is authorized only when it arrives, so it must fail if the users have changed since, or are about to.
+    if (error === "" && isEtcd && (users !== access.users || this.lacksUsers)) error = usersChanged;
     if (error === "") held.release();
     else held.fail(error);
   }
@@ -156,20 +243,45 @@ export class EarlyClients {
   /** The only voter has applied its whole log when it stops loading. */
   #checkSoleVoter(): void {
     const { replica, parts } = this.#server;
-    if (this.#isCaughtUp || this.#isLoading || parts.isJoining?.()) return;
+    if (this.#hasReachedLeader || this.#isLoading || parts.isJoining?.()) return;
     const voters = replica.status?.configuration.members.filter(({ isVoter }) => isVoter);
-    if (voters === undefined || (voters.length === 1 && voters[0]!.id === parts.nodeId)) this.#caughtUp();
+    if (voters === undefined || (voters.length === 1 && voters[0]!.id === parts.nodeId))
+      this.#reachedLeader();
   }
 
-  #caughtUp(): void {
-    if (this.#isCaughtUp) return;
+  #reachedLeader(): void {
+    if (this.#hasReachedLeader) return;
+    this.#hasReachedLeader = true;
+    const { access } = this.#server;
     // Reading the users adopts the stored password, which a member does only until it has caught up.
-    void this.#server.access.users;
-    this.#isCaughtUp = true;
-    this.#reviewAll();
+    void access.users;
+    access.configuredPassword.apply(() => {
+      this.#isCaughtUp = true;
+      this.tick();
+    });
   }
 
   get #isLoading(): boolean {
     return !this.#server.replica.availability.hasData;
   }
+}
+
+function needsCurrentUsers(command: Command, { readMode }: CallOptions, state?: ClientState): boolean {
+  if (state?.port.isPreauthenticated) return false;
+  const transaction = state?.transaction;
+  if (transaction !== undefined && command.insideMulti !== "commit" && command.prefix !== "session")
+    return false;
+  const { needsUsers } = command;
+  return (
+    needsUsers === "always" || transaction?.mayWrite || (needsUsers === "asRead" && readMode !== "stale")
+  );
+}
+
+/** Returns the user and the password of AUTH or HELLO, or undefined if the command is no login. */
+function credentialsOf(name: string, args: Arguments): [user: string, password: Buffer] | undefined {
+  if (name === "auth") return [args.count === 2 ? defaultUser : args.text(1), args.copyOf(args.count - 1)];
+  if (name !== "hello") return undefined;
+  for (let i = args.count - 3; i >= 2; i--)
+    if (args.is(i, "auth")) return [args.text(i + 1), args.copyOf(i + 2)];
+  return undefined;
 }

@@ -29,7 +29,7 @@ export const loginChallenge = { "www-authenticate": 'Basic realm="kvorum", chars
 
 /**
  * Resolves with the user who sent a request, based on Basic authentication or the client certificate, or with
- * undefined if it is unauthenticated.
+ * undefined if it is unauthenticated. Rejects with KvorumError if the member cannot tell yet.
  */
 export async function senderOf(
   { access }: ServerContext,
@@ -39,6 +39,7 @@ export async function senderOf(
   const login = loginOf(request);
   if (login !== undefined)
     return (await access.checkLogin("http", stream, login.user, login.password)) ? login.user : undefined;
+  if (access.userWithoutLogin(stream.certifiedName) === undefined) await access.early.untilUsersKnown();
   return access.userWithoutLogin(stream.certifiedName);
 }
 

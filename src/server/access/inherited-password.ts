@@ -31,20 +31,31 @@ export class InheritedPassword {
     return lastSet === this.#lastSet ? hash : undefined;
   }
 
+  /**
+   * The password with which this member last started, and the wall time since which it has had it; undefined if it had
+   * none. Release 0.6.0 has not stored the hash.
+   */
+  get previousStart(): { readonly hash: string | undefined; readonly sinceMs: number } | undefined {
+    const { replica, parts } = this.#server;
+    const row = replica.store.settings.get(memberRow(parts.nodeId));
+    if (!this.#hadPassword || !row?.value.startsWith("yes ")) return undefined;
+    return { hash: /scrypt-\S+/.exec(row.value)?.[0], sinceMs: row.changedAtMs };
+  }
+
   /** Stores this member's configured password, or its removal. Call it once the member has caught up after its start. */
   async record(): Promise<void> {
     const { access, settings, replica, parts } = this.#server;
     const { requirepass } = settings.initial;
     if (requirepass === "") return this.#recordRemoval();
-    const rows = { [memberRow(parts.nodeId)]: `yes ${this.#membership}` };
+    const { history } = access.requirepass;
+    const password = Buffer.from(requirepass);
+    const [previous, lastSet] = [this.#row(configuredPasswordRow).split(" ")[0]!, this.#lastSet];
+    const known = [this.previousStart?.hash ?? "", previous].filter((hash) => hash !== "");
+    const hash = (await access.passwords.find(password, known)) ?? (await access.passwords.hash(password));
+    const rows = history.rowsFor([...known, hash]);
+    rows[memberRow(parts.nodeId)] = `yes ${hash} ${this.#membership}`;
     if (this.#row(sinceRow) === "") rows[sinceRow] = `${parts.clusterId()} ${replica.appliedIndex}`;
-    if (access.requirepass.isConfiguredOne) {
-      const [password, stored, lastSet] = [Buffer.from(requirepass), this.storedHash, this.#lastSet];
-      const hash =
-        (await access.passwords.find(password, stored === undefined ? [] : [stored])) ??
-        (await access.passwords.hash(password));
-      if (access.requirepass.isConfiguredOne) rows[configuredPasswordRow] = `${hash} ${lastSet}`;
-    }
+    if (access.requirepass.isConfiguredOne) rows[configuredPasswordRow] = `${hash} ${lastSet}`;
     const changed = Object.entries(rows).filter(([name, value]) => value !== this.#row(name));
     if (changed.length > 0) await this.#store(Object.fromEntries(changed));
   }

@@ -1,12 +1,15 @@
-import { createHash, timingSafeEqual } from "node:crypto";
 import { limits } from "../../base/limits.ts";
 import { defaultUser } from "../../engine/state/users/users.ts";
 import { sleep } from "../../platform/clock.ts";
+import { isSameSecret } from "../../platform/hmac.ts";
 import type { Stream } from "../../platform/net/net.ts";
+import { ReplyError } from "../../protocol/reply.ts";
+import { catchUp } from "../../replica/caller.ts";
 import type { ServerContext } from "../context.ts";
 import { FailedLogins } from "./failed-logins.ts";
 import { hostOf } from "./host.ts";
 import { LoginReport } from "./login-report.ts";
+import { errorOfReply } from "./user-store.ts";
 
 /** The connection on which a password was received. */
 export type Caller = Pick<Stream, "remoteAddress" | "localAddress" | "certifiedName">;
@@ -24,11 +27,41 @@ export class Logins {
 
   /** Whether `check` would return synchronously. */
   isPrompt(caller: Caller, name: string): boolean {
-    return this.#delayMs(caller, name) === 0 && !this.#needsHash(name);
+    return (
+      this.#server.access.early.isCaughtUp && this.#delayMs(caller, name) === 0 && !this.#needsHash(name)
+    );
   }
 
-  /** Whether the password is valid for the user. Rejects with BUSY if too many checks are queued. */
+  /**
+   * Whether the password is valid for the user. Rejects with BUSY if too many checks are queued, and with another
+   * transient error if the member would need newer users to tell.
+   */
   check(caller: Caller, name: string, password: Buffer): boolean | Promise<boolean> {
+    const { early } = this.#server.access;
+    if (early.lacksUsers || !early.isCaughtUp) return this.#checkEarly(caller, name, password);
+    const reported = (isRight: boolean): boolean => {
+      if (!isRight) this.#reportFailure(caller, name);
+      return isRight;
+    };
+    const result = this.#checkAfterDelay(caller, name, password);
+    return typeof result === "boolean" ? reported(result) : result.then(reported);
+  }
+
+  /** Only the current users can reject a password: it may have been set while this member was down. */
+  async #checkEarly(caller: Caller, name: string, password: Buffer): Promise<boolean> {
+    const { access, replica } = this.#server;
+    const { early } = access;
+    if (early.lacksUsers && early.acceptsLogin(name, password)) return true;
+    await early.untilUsersKnown();
+    if (!early.isCaughtUp) {
+      if (await this.#checkAfterDelay(caller, name, password)) return true;
+      const error = await catchUp(replica);
+      if (error !== "") throw errorOfReply(new ReplyError(error));
+    }
+    return this.check(caller, name, password);
+  }
+
+  #checkAfterDelay(caller: Caller, name: string, password: Buffer): boolean | Promise<boolean> {
     const delayMs = this.#delayMs(caller, name);
     if (delayMs === 0) return this.#checkNow(caller, name, password);
     return sleep(this.#server.clock, delayMs).then(() => this.#checkNow(caller, name, password));
@@ -93,31 +126,22 @@ export class Logins {
     const { access, settings } = this.#server;
     if (!access.users.has(name)) return false;
     if (!access.isSecured(name)) return (access.userNamedBy(certifiedName)?.name ?? name) === name;
-    // Digests are compared in constant time, to prevent timing attacks.
-    return timingSafeEqual(digest(Buffer.from(settings.requirepass)), digest(password));
+    return isSameSecret(settings.requirepass, password);
   }
 
   #recordResult(caller: Caller, name: string, password: Buffer, isRight: boolean): boolean {
-    const { remoteAddress, localAddress } = caller;
-    const { access, clock, stats } = this.#server;
-    if (isRight) {
-      this.#failures.succeeded(remoteAddress, name);
-      return true;
-    }
-    this.#failures.failed(
-      remoteAddress,
-      name,
-      this.#fingerprintOf(caller, name, password),
-      clock.monotonicMs(),
-    );
+    const { remoteAddress } = caller;
+    const nowMs = this.#server.clock.monotonicMs();
+    if (isRight) this.#failures.succeeded(remoteAddress, name);
+    else this.#failures.failed(remoteAddress, name, this.#fingerprintOf(caller, name, password), nowMs);
+    return isRight;
+  }
+
+  #reportFailure({ remoteAddress, localAddress }: Caller, name: string): void {
+    const { access, stats } = this.#server;
     stats.wrongLogins++;
     // Unknown names are not logged, because they may be passwords typed in the wrong field.
     const user = access.users.has(name) ? `the user ${JSON.stringify(name)}` : "an unknown user";
     this.#report.failed(`${user} from ${remoteAddress} at ${localAddress}`);
-    return false;
   }
-}
-
-function digest(bytes: Buffer): Buffer {
-  return createHash("sha256").update(bytes).digest();
 }

@@ -1,6 +1,7 @@
 import { requirepassRow } from "../../engine/state/stored-settings.ts";
 import type { ServerContext } from "../context.ts";
 import { InheritedPassword } from "./inherited-password.ts";
+import { PasswordHistory } from "./password-history.ts";
 import { hashWithSaltOf } from "./passwords.ts";
 
 /** The number of replaced passwords in the row, and the digits of each hash. A row may have 256 bytes. */
@@ -17,6 +18,7 @@ export class StoredPassword {
   /** The hash that is in effect instead of `requirepass`, until a login reveals its password. */
   hash: string | undefined;
   readonly inherited: InheritedPassword;
+  readonly history: PasswordHistory;
   /** The value of `inherited.hash` when it was last read. */
   #inheritedHash: string | undefined;
   readonly #server: ServerContext;
@@ -27,6 +29,7 @@ export class StoredPassword {
   constructor(server: ServerContext) {
     this.#server = server;
     this.inherited = new InheritedPassword(server);
+    this.history = new PasswordHistory(server);
   }
 
   /** Whether the user "default" has a password, unless ACL rules override it. */

@@ -61,6 +61,18 @@ async function withHashes(server: ServerContext, name: string, rules: readonly s
       if (problem) throw wrongRule(rule, problem);
       changed.push(hashed);
     }
+  const isImplicitlyOpen =
+    trial.isOn && trial.needsNoPassword && !rules.some((rule) => /^nopass$/i.test(rule));
+  if (
+    name === defaultUser &&
+    !access.isDefaultChanged &&
+    isImplicitlyOpen &&
+    access.requirepass.inherited.storedHash
+  )
+    throw new KvorumError(
+      "ERR",
+      "this change would remove the requirepass of another member: add a password or nopass to the rules",
+    );
   return changed;
 }
 

@@ -44,6 +44,7 @@ export class TextProtocol {
     const connection = this.#connection;
     this.#hasHadLine = true;
     if (connection.isWaiting) return false;
+    if (this.#awaitsUsers(args)) return false;
     if (args.count === 0) {
       this.#executeLocalVerb();
       return true;
@@ -56,6 +57,18 @@ export class TextProtocol {
     if (!dispatch(connection, this.#verb === "AUTH" ? this.#withUser(args) : args)) return false;
     if (connection.isWaiting) this.#awaitReply();
     else this.#translate();
+    return true;
+  }
+
+  /** Holds a line that would be answered without admission control while the member lacks users. */
+  #awaitsUsers(args: Arguments): boolean {
+    const { server, state } = this.#connection;
+    const { verb } = this.#decoder;
+    if (args.count > 0 || verb === "QUIT" || verb === "HELP" || !server.access.early.lacksUsers) return false;
+    // PING and STATUS report the progress of the start.
+    const isPublic = verb === "PING" || (verb === "STATUS" && state.isLocal);
+    if (isPublic && !server.access.isUnauthenticated(state)) return false;
+    server.access.early.hold(this.#connection);
     return true;
   }
 
@@ -107,7 +120,9 @@ export class TextProtocol {
     const { verb } = this.#decoder;
     if ((verb !== "SET" && verb !== "DELETE") || !forwardsWrites(server)) return false;
     // No leader has all keys of a sharded cluster, so the command is routed like that of a Redis client.
-    if (server.access.isUnauthenticated(state) || server.replica.store.shard.isSharded) return false;
+    if (server.replica.store.shard.isSharded) return false;
+    if (server.access.early.lacksUsers || state.earlyLogin?.check || server.access.isUnauthenticated(state))
+      return false;
     const leader = leaderAddress(server, state.port);
     out.raw(textLine(leader === "" ? "ERROR no leader" : `NOT_LEADER leader=${leader}`));
     return true;

@@ -145,7 +145,11 @@ export class ClientRouter implements Routing {
     const { own, server } = this.#parts;
     const { state } = this.#connection;
     // Admission control refuses the command, and must not reveal the layout first.
-    if (server.access.isUnauthenticated(state) || !server.replica.availability.hasData)
+    if (
+      server.access.isUnauthenticated(state) ||
+      server.access.early.lacksUsers ||
+      !server.replica.availability.hasData
+    )
       return this.forwarding?.isBusy ? HOLD : EXECUTE;
     if (this.#isPlainAndForeign(command, place)) return this.#forward(command, args, place.span);
     const redirects = this.#redirects(place);

@@ -60,7 +60,8 @@ function auth(client: ClientContext, args: Arguments, dialect: LoginDialect): vo
   const name = args.count === 2 ? defaultUser : args.text(1);
   const rejection = dialect.isOptional && args.count === 2 ? noPassword : rejectionOf(name, dialect);
   if (args.count > 3) out.error(syntaxError);
-  else if (args.count === 2 && !server.access.needsPassword) out.error(noPassword);
+  else if (args.count === 2 && !server.access.needsPassword && !server.access.early.lacksUsers)
+    out.error(noPassword);
   else
     answer(client, logIn(client, name, args.copyOf(args.count - 1), dialect, rejection), (problem) => {
       if (problem === "") out.ok();

@@ -1,0 +1,139 @@
+import { aclFileRows } from "../../engine/state/stored-settings.ts";
+import { defaultUser } from "../../engine/state/users/users.ts";
+import { poll } from "../../platform/retry.ts";
+import type { ServerContext } from "../context.ts";
+import { changeUser } from "./user-changes.ts";
+
+/** What a durable node tells its server about the setting `requirepass`. */
+export interface PasswordSetting {
+  /** Where it is set, such as "KVORUM_REQUIREPASS". */
+  readonly source: string;
+  /** Whether the node is a read replica, whose settings never change the cluster's password. */
+  readonly isReplica: boolean;
+  /** Stops the node with an error. */
+  refuse(reason: string): void;
+}
+
+/**
+ *     current    the user "default" has this password
+ *     changed    it replaces that user's passwords
+ *     outdated   it has been replaced, and the member requires the cluster's password
+ *     unclear    it may be changed or outdated, so the operator has to decide
+ */
+type Verdict = "current" | "changed" | "outdated" | "unclear";
+
+const retryMs = 500;
+const remedy = "set it to the current password, or start one voter with --reset-default-user";
+
+/**
+ * Applies a starting member's `requirepass` once the user "default" has ACL rules, which then hold the password of all
+ * members. A password replaces the stored one only if the cluster has never had it, or requires none.
+ */
+export class ConfiguredPassword {
+  readonly #server: ServerContext;
+  #state: "unchecked" | "checking" | "applying" | "settled" = "unchecked";
+
+  constructor(server: ServerContext) {
+    this.#server = server;
+  }
+
+  /** Whether the stored password may be about to be replaced, so that it must not admit anyone. */
+  get isPending(): boolean {
+    return this.#state === "applying" || (this.#state !== "settled" && this.#isOverridden);
+  }
+
+  /** Lets a member that finds no leader serve its stored users, unless its configuration has changed. */
+  checkStoredUsers(): void {
+    if (this.#state !== "unchecked" || !this.#isOverridden) return;
+    this.#state = "checking";
+    const settle = (verdict: Verdict): void => {
+      if (this.#state !== "checking") return;
+      if (verdict === "current" || verdict === "outdated") this.#state = "settled";
+      else
+        this.#server.parts.logger.info(
+          "requirepass has changed: clients wait until this member reaches a leader",
+        );
+    };
+    this.#judge().then(settle, () => {});
+  }
+
+  /** Call this once the member has the current users. Calls `done` when it may serve them, which can be at once. */
+  apply(done: () => void): void {
+    const { access, clock, shutdown } = this.#server;
+    const finish = (): void => {
+      this.#state = "settled";
+      done();
+    };
+    const attempt = async (): Promise<boolean | undefined> => {
+      // The users of the configuration are stored first, because they may include "default".
+      if (access.configured.isStarting) return undefined;
+      if (access.isDefaultChanged && !(await this.#reconcile())) return false;
+      // No client can replace the password before it is recorded, so the next start recognizes it.
+      await access.requirepass.inherited.record();
+      finish();
+      return true;
+    };
+    this.#state = "applying";
+    const options = { backoff: { minMs: 10, maxMs: retryMs }, isWanted: () => !shutdown.hasBegun };
+    if (this.#isSet) void poll(clock, options, () => attempt().catch(() => undefined));
+    else finish();
+  }
+
+  /** Acts on the verdict, and resolves with whether the member may serve clients. */
+  async #reconcile(): Promise<boolean> {
+    const { access, parts, settings } = this.#server;
+    const { source, refuse } = parts.passwordSetting!;
+    const name = `requirepass (${source})`;
+    const verdict = await this.#judge();
+    if (verdict === "unclear") {
+      refuse(`${name} is not the password of the user default, and may be outdated; ${remedy}`);
+      return false;
+    }
+    if (verdict === "changed") {
+      const rule = `>${Buffer.from(settings.initial.requirepass).toString("latin1")}`;
+      await access.store.update(() => changeUser(this.#server, defaultUser, ["resetpass", rule]));
+      parts.logger.info(`${name} is now the password of the user default on all members`);
+    }
+    if (!access.users.get(defaultUser)!.rules.isOn)
+      parts.logger.error(`${name} has no effect: the user default is disabled; enable it with ACL SETUSER`);
+    else if (verdict === "outdated")
+      parts.logger.error(`${name} has no effect: the user default has another password; ${remedy}`);
+    return true;
+  }
+
+  async #judge(): Promise<Verdict> {
+    const { access, parts, replica, settings } = this.#server;
+    const { history, inherited, isConfiguredOne } = access.requirepass;
+    const find = (hashes: Iterable<string>): Promise<string | undefined> =>
+      access.passwords.find(Buffer.from(settings.initial.requirepass), hashes);
+    const changed = parts.passwordSetting!.isReplica ? "unclear" : "changed";
+    const { needsNoPassword, passwords } = access.users.get(defaultUser)!.rules;
+    if (needsNoPassword) return changed;
+    if (await find(passwords)) return "current";
+    // Only shard 0 has the history of passwords.
+    if (access.store.isCopy || !isConfiguredOne) return "outdated";
+    const previous = inherited.previousStart;
+    if (previous?.hash !== undefined && (await find([previous.hash]))) return "outdated";
+    const earlier = history.recent();
+    const replaced = await find(earlier.keys());
+    if (replaced !== undefined) {
+      const hasGoneBack = previous?.hash !== undefined && previous.sinceMs > earlier.get(replaced)!;
+      return hasGoneBack ? "unclear" : "outdated";
+    }
+    const fileUsers = replica.store.settings.get(aclFileRows.names)?.value.split(" ");
+    if (previous === undefined && fileUsers?.includes(defaultUser)) return "outdated";
+    // A node that joins has no earlier configuration in this cluster. A founder without a record had no password.
+    const isEdited = previous === undefined ? parts.joinedAt?.() === undefined : previous.hash !== undefined;
+    return isEdited || replica.status?.configuration.members.length === 1 ? changed : "unclear";
+  }
+
+  get #isSet(): boolean {
+    const { parts, settings } = this.#server;
+    return parts.passwordSetting !== undefined && settings.initial.requirepass !== "";
+  }
+
+  /** Whether stored rules take precedence over this member's `requirepass`. */
+  get #isOverridden(): boolean {
+    return this.#isSet && this.#server.access.isDefaultChanged;
+  }
+}
