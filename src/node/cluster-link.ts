@@ -7,7 +7,8 @@ import { type Binding, outdatedCopyText } from "../log/directory/identity.ts";
 import { outdatedStartText, type PeerBoots } from "../log/directory/peer-boots.ts";
 import type { AdvertisedAddresses, MemberMetadata } from "../peers/member-metadata.ts";
 import { type NetworkParts, PeerNetwork, type RequestHandler } from "../peers/network.ts";
-import { ClusterSecrets } from "../peers/secrets.ts";
+import type { PeerRequest, ReceivedReply } from "../peers/requests.ts";
+import { ClusterSecrets, clusterKeyOf } from "../peers/secrets.ts";
 import type { Clock } from "../platform/clock.ts";
 import type { Logger } from "../platform/logger.ts";
 import type { HostProcess } from "../platform/process.ts";
@@ -18,11 +19,13 @@ import type { NodeId } from "../raft/types.ts";
 import type { MemberChanges } from "../replica/contract.ts";
 import { bufferLimit } from "../replica/durable-options.ts";
 import type { Member } from "../replica/member.ts";
+import type { ServerContext } from "../server/context.ts";
 import { containerBytesOf, memberMemoryOf } from "../server/memory/container.ts";
 import { bootstrap, ClusterExistsError, listText, type Who } from "./bootstrap.ts";
 import type { HealthMonitor } from "./health/monitor.ts";
 import { candidateAddresses, join } from "./joining.ts";
 import { MembershipManager, type MembershipParts } from "./membership.ts";
+import { PeerGuard } from "./peer-guard.ts";
 
 /** The settings for bootstrapping or joining a cluster. */
 export interface ClusterLinkConfig {
@@ -50,6 +53,8 @@ export interface ClusterLinkConfig {
   readonly secret: string;
   /** A second secret that is accepted while `secret` is being rotated. Empty or absent if there is none. */
   readonly previousSecret?: string;
+  /** The cluster key, for a new member on a machine that already belongs to the cluster. */
+  readonly clusterKey?: string | undefined;
   /** The setting `container-memory`, which limits the buffers for received log entries. */
   readonly containerBytes?: number;
 }
@@ -70,6 +75,8 @@ export interface OpenPorts {
 }
 
 export interface ClusterLinkParts extends Omit<NetworkParts, "secrets" | "boots" | "hints"> {
+  /** Returns the server, which exists before the peer port opens. */
+  readonly server: () => ServerContext;
   readonly health: HealthMonitor;
   /** Handles the requests that concern shards. */
   readonly answerShards: RequestHandler;
@@ -128,7 +135,15 @@ export class ClusterLink {
       {
         ...parts,
         logger: this.#networkLogger,
-        secrets: new ClusterSecrets(config.secret, config.previousSecret),
+        secrets: new ClusterSecrets(config.secret, config.previousSecret, () =>
+          directory.identity.isUnbound ? config.clusterKey : clusterKeyOf(directory.identity),
+        ),
+        guard: new PeerGuard({
+          ...parts,
+          identity: () => directory.identity,
+          configured: () => this.#configuredPeers,
+          ask: (address, request) => this.network.ask(address, request),
+        }),
         hints: config.listed,
         group: () => directory.identity.group || undefined,
         entryBlockBytesMax: bufferLimit({ containerBytes }, limits.bulkBlockBytes),
@@ -215,7 +230,7 @@ export class ClusterLink {
         incarnation,
         listed,
         addresses: () => this.#addresses,
-        ask: (at, request) => this.network.ask(at, request),
+        ask: (at, request) => this.#askAsNewNode(at, request),
         isWanted: () => this.#isRunning,
       });
     } catch (error) {
@@ -259,18 +274,32 @@ export class ClusterLink {
       about: () => this.#about(),
       ask: (at, request) => {
         this.#joinAddress = at;
-        return this.network.ask(at, request);
+        return this.#askAsNewNode(at, request);
       },
       isWanted: () => this.#isRunning,
     });
   }
 
+  /** Sends a request of a node that belongs to no cluster yet. Without a secret, its password authenticates it. */
+  #askAsNewNode(address: Address, request: PeerRequest): Promise<ReceivedReply> {
+    const { requirepass: password } = this.#parts.server().settings.initial;
+    return this.network.ask(address, this.#config.secret === "" ? { ...request, password } : request);
+  }
+
+  /** The peer addresses of other nodes in the settings. */
+  get #configuredPeers(): Address[] {
+    const { join: address, listed, shardSeeds = [] } = this.#config;
+    const others = [...listed].flatMap(([id, peer]) =>
+      id === this.#parts.directory.identity.nodeId ? [] : [peer],
+    );
+    return [...(address ? candidateAddresses(address) : []), ...others, ...shardSeeds];
+  }
+
   /** Returns the addresses in the settings. Outside shard 0, adds the members of all shards that a seed knows. */
   async #findContacts(): Promise<Address[]> {
-    const { join: address, listed, shardSeeds = [] } = this.#config;
-    const { nodeId, group } = this.#parts.directory.identity;
-    const others = [...listed].flatMap(([id, peer]) => (id === nodeId ? [] : [peer]));
-    const configured = [...(address ? candidateAddresses(address) : []), ...others, ...shardSeeds];
+    const { shardSeeds = [] } = this.#config;
+    const { group } = this.#parts.directory.identity;
+    const configured = this.#configuredPeers;
     for (const seed of group === undefined ? [] : shardSeeds) {
       const reply = await this.network
         .ask(seed, { type: "shard", action: "exchange" })

@@ -21,6 +21,7 @@ import { loading, unknownInTime } from "../replica/errors.ts";
 import { MemoryReplica } from "../replica/memory.ts";
 import type { LogHistory } from "../replica/snapshots/log-history.ts";
 import { tickMs } from "../replica/tick.ts";
+import type { ServerContext } from "../server/context.ts";
 import { containerBytesOf } from "../server/memory/container.ts";
 import { ClusterLink, type OpenPorts } from "./cluster-link.ts";
 import { advertisedClientOf } from "./config.ts";
@@ -89,6 +90,7 @@ interface StorageParts {
   readonly tls: NodeTls | undefined;
   readonly health: HealthMonitor;
   readonly answerShards: RequestHandler;
+  readonly server: () => ServerContext;
   /** Stops the node for a reason of its own. */
   readonly endedBy: (ending: Ending) => void;
 }
@@ -150,7 +152,7 @@ function inMemory(config: NodeConfig, { platform, logger, tls, answerShards }: S
 
 async function durable(
   config: NodeConfig,
-  { logger, platform, tls, health, answerShards, endedBy }: StorageParts,
+  { logger, platform, tls, health, answerShards, endedBy, server }: StorageParts,
 ): Promise<Storage> {
   const { listed, join } = config.place;
   const { disk, clock, random } = platform;
@@ -194,6 +196,7 @@ async function durable(
     health,
     answerShards,
     removed,
+    server,
   });
   const engine = new Engine(
     directory.identity.hashKey,

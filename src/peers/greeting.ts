@@ -10,7 +10,7 @@ export interface HandshakeConnectionParts {
   readonly own: Hello;
   readonly secrets: ClusterSecrets;
   readonly clock: Clock;
-  authorize(theirs: Hello): AuthorizationResult;
+  authorize(theirs: Hello, secret: string): AuthorizationResult;
   /**
    * Called when the handshake is done, with the secret that both sides have proven. Returns the handler that
    * takes over the connection.
@@ -68,7 +68,7 @@ export class HandshakeConnection implements ConnectHandler {
     this.#handshake = new Handshake(role, {
       own,
       secrets,
-      authorize: (theirs) => parts.authorize(theirs),
+      authorize: (theirs, secret) => parts.authorize(theirs, secret),
       sendLine: (line) => this.#sendLine(line),
     });
   }

@@ -8,7 +8,7 @@ import type { ClusterSecrets } from "./secrets.ts";
  *     dialer     KVORUM {hello}
  *     acceptor   KVORUM {hello}
  *     acceptor   PROOF digest          HMAC of both hellos and the sender's role, keyed with the secret.
- *                                      During a rotation, one digest for each of the two secrets
+ *                                      With several secrets, one digest for each
  *     dialer     PROOF digest          keyed with the first of its secrets that the acceptor has proven
  *     acceptor   WELCOME               followed by frames, or by JSON lines if the purpose is "ask"
  *
@@ -29,7 +29,7 @@ export class Handshake {
   readonly #isDialer: boolean;
   readonly #secrets: ClusterSecrets;
   readonly #own: string;
-  readonly #authorize: (theirs: Hello) => AuthorizationResult;
+  readonly #authorize: HandshakeParts["authorize"];
   readonly #sendLine: (line: string) => void;
   #theirs = "";
   /** The secrets that the peer may prove, in order of preference. Set when its Hello message arrives. */
@@ -82,7 +82,7 @@ export class Handshake {
 
   async #proof(text: string): Promise<void> {
     const part = this.#isDialer ? "acceptor" : "dialer";
-    const digests = this.#isDialer ? text.split(" ", 2) : [text];
+    const digests = this.#isDialer ? text.split(" ", 3) : [text];
     const secret = this.#candidates.find((candidate) =>
       digests.some((digest) => isSameDigest(digest, this.#digest(part, candidate))),
     );
@@ -91,7 +91,7 @@ export class Handshake {
       return;
     }
     this.secret = secret;
-    const reason = await this.#authorize(this.theirs!);
+    const reason = await this.#authorize(this.theirs!, secret);
     if (this.refusal !== undefined) return;
     if (reason !== undefined) this.#refuse(reason, reason);
     else if (this.#isDialer) this.#sendLine(`PROOF ${this.#digest("dialer", secret)}`);
@@ -129,7 +129,7 @@ export interface HandshakeParts {
    * Returns the reason to reject an authenticated peer, or undefined to accept it. May be asynchronous,
    * because it can access the disk.
    */
-  authorize(theirs: Hello): AuthorizationResult;
+  authorize(theirs: Hello, secret: string): AuthorizationResult;
   sendLine(line: string): void;
 }
 

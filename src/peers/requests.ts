@@ -27,6 +27,8 @@ export interface AskParts {
 export interface ReceivedReply {
   readonly from: Hello;
   readonly answer: PeerReply;
+  /** Whether that node has proven a secret other than the empty one. */
+  readonly isProven?: boolean;
 }
 
 /**
@@ -68,7 +70,7 @@ export class RequestConnection {
       ...parts,
       authorize: () => undefined,
       failed: ({ reason, isRefusal }) => this.#fail(reason, isRefusal ? "connectionRefused" : undefined),
-      opened: (stream, from) => this.#opened(stream, from),
+      opened: (stream, from, secret) => this.#opened(stream, from, secret !== ""),
     });
     this.#handshake.use(parts.dialer.connect({ ...address, keepAliveMs: 0, handler: this.#handshake }));
   }
@@ -97,9 +99,9 @@ export class RequestConnection {
     this.#handshake.cancel();
   }
 
-  #opened(stream: Stream, from: Hello): JsonLines {
+  #opened(stream: Stream, from: Hello, isProven: boolean): JsonLines {
     const lines = new JsonLines(stream, {
-      received: (reply) => this.#received(reply, from),
+      received: (reply) => this.#received(reply, from, isProven),
       closed: (reason) => this.#fail(reason),
     });
     this.#lines = lines;
@@ -107,7 +109,7 @@ export class RequestConnection {
     return lines;
   }
 
-  #received(answer: PeerReply | undefined, from: Hello): void {
+  #received(answer: PeerReply | undefined, from: Hello, isProven: boolean): void {
     // A reply without a serial is the only one on its connection. Releases without shards never send one.
     const serial = answer?.serial ?? this.#pending.keys().next().value;
     const pending = this.#pending.get(serial);
@@ -120,7 +122,7 @@ export class RequestConnection {
     const reason = typeof answer.error === "string" ? answer.error : undefined;
     const error = reason === undefined ? undefined : peerError("ERR", this.#describe(reason));
     if (error !== undefined) pending.reject(error);
-    else pending.resolve({ from, answer });
+    else pending.resolve({ from, answer, isProven });
     if (answer.serial !== undefined) return;
     this.#lines!.end();
     this.#fail(reason ?? "it closed the connection", error?.kind);

@@ -22,6 +22,8 @@ import { askShard, type ShardRequest } from "../shards/requests.ts";
 export class ControllerLink {
   /** The peer address of this machine's member of shard 0, as reached from this machine. */
   readonly localPeer: string;
+  /** Authenticates the machine in a cluster without a secret. Until it is known, the password does. */
+  clusterKey: string | undefined;
   readonly #config: NodeConfig;
   readonly #tls: NodeTls | undefined;
   readonly #secrets: ClusterSecrets;
@@ -49,7 +51,7 @@ export class ControllerLink {
     this.#tls = tls && new NodeTls(tls, server, platform, silentLogger);
     this.#settings = new Settings(server, platform.process.systemBytes);
     this.#tls?.follow(this.#settings, undefined);
-    this.#secrets = new ClusterSecrets(place.secret, place.previousSecret);
+    this.#secrets = new ClusterSecrets(place.secret, place.previousSecret, () => this.clusterKey);
   }
 
   /** The peer address by which the controller tells this machine from another one with the same ID. */
@@ -159,8 +161,10 @@ export class ControllerLink {
         return connection;
       },
     };
+    const needsPassword = this.#secrets.current === "" && this.clusterKey === undefined;
+    const request = needsPassword ? { ...question, password: this.#settings.requirepass } : question;
     try {
-      return await ask(address, question, {
+      return await ask(address, request, {
         own: this.#hello(cluster),
         secrets: this.#secrets,
         dialer,

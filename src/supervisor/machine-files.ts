@@ -2,13 +2,14 @@ import { join } from "node:path";
 import { KvorumError } from "../base/errors.ts";
 import { filesOfNode, readIdentity } from "../log/directory/identity.ts";
 import { listShards, shardDirectory } from "../log/directory/shard-directories.ts";
-import { readSmallFile, replaceSmallFile } from "../log/directory/small-file.ts";
+import { readSmallFile, replaceSmallFile, type SmallFile } from "../log/directory/small-file.ts";
 import { listIfExists, removeIfExists } from "../log/file-helpers.ts";
+import { clusterKeyOf } from "../peers/secrets.ts";
 import { type Disk, DiskError } from "../platform/disk/disk.ts";
 import { homeShard } from "../protocol/shard-map.ts";
 import { eraseNode, resumeErasure, touch } from "./erase.ts";
 
-/** In the data directory: the last known peer addresses of shard 0. */
+/** In the data directory: the last known peer addresses of shard 0, and the cluster key. */
 const machineFile = "machine.json";
 /** In the directory of a shard: the ticket of the split for which it was created, until that is complete. */
 const splitFile = "split.json";
@@ -22,6 +23,8 @@ export interface StoredMember {
   readonly cluster: string | undefined;
   /** The random ID of the directory; undefined unless it belongs to a cluster. */
   readonly incarnation: string | undefined;
+  /** The cluster key; undefined unless the directory belongs to a cluster. */
+  readonly key: string | undefined;
   readonly split: number | undefined;
 }
 
@@ -74,6 +77,7 @@ export class MachineFiles {
     return {
       cluster: bound?.clusterId,
       incarnation: bound?.incarnation,
+      key: bound && clusterKeyOf(bound),
       split: marker?.ticket as number | undefined,
     };
   }
@@ -106,13 +110,27 @@ export class MachineFiles {
     await this.#disk.syncDirectory(this.#data);
   }
 
-  async readSeeds(): Promise<string[]> {
-    if (!(await listIfExists(this.#disk, this.#data)).includes(machineFile)) return [];
-    return ((await readSmallFile(this.#disk, this.#data, machineFile, format))?.seeds ?? []) as string[];
+  /** Resolves with the key of the cluster that the machine has or had a member of, if any. */
+  async readClusterKey(): Promise<string | undefined> {
+    for (const shard of [homeShard, ...(await this.shards())]) {
+      const key = (await this.readIfIntact(shard))?.key;
+      if (key !== undefined) return key;
+    }
+    return (await this.#readMachineFile())?.key as string | undefined;
   }
 
-  async saveSeeds(seeds: readonly string[]): Promise<void> {
+  async readSeeds(): Promise<string[]> {
+    return ((await this.#readMachineFile())?.seeds ?? []) as string[];
+  }
+
+  /** `key` lets the machine report after its last member has been erased. */
+  async saveSeeds(seeds: readonly string[], key?: string): Promise<void> {
     await this.#disk.makeDirectory(this.#data);
-    await replaceSmallFile(this.#disk, this.#data, machineFile, { format, seeds });
+    await replaceSmallFile(this.#disk, this.#data, machineFile, { format, seeds, ...(key && { key }) });
+  }
+
+  async #readMachineFile(): Promise<SmallFile | undefined> {
+    if (!(await listIfExists(this.#disk, this.#data)).includes(machineFile)) return undefined;
+    return readSmallFile(this.#disk, this.#data, machineFile, format);
   }
 }

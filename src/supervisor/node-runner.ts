@@ -99,7 +99,12 @@ export class NodeRunner {
 
   async #startNode(resetsDefaultUser: boolean): Promise<void> {
     const { config, platform, logger, member, onAccess } = this.#options;
-    const node = await startNode({ ...config, resetsDefaultUser }, logger, platform).catch(
+    const needsKey = member !== undefined && config.place.secret === "" && config.place.join !== undefined;
+    const clusterKey = needsKey
+      ? await new MachineFiles(platform.disk, member.machineData).readClusterKey()
+      : undefined;
+    const place = { ...config.place, clusterKey };
+    const node = await startNode({ ...config, place, resetsDefaultUser }, logger, platform).catch(
       async (error: Error) => {
         if (!(await this.#isOutdatedCopy())) throw error;
         throw new RemovedError(error.message, await this.#exitCodeAfter("unconfirmed"));

@@ -47,6 +47,8 @@ export class MachineSupervisor {
   /** The cluster ID in the data directories; "" if they have none. */
   #cluster = "";
   #storedSeeds: readonly string[] = [];
+  /** The cluster key that this process has stored with the seeds. */
+  #savedKey: string | undefined;
   /** Ends the current wait for the controller, because there is something new to report. */
   #interrupt = (): void => {};
   #loop: Promise<void> | undefined;
@@ -87,6 +89,7 @@ export class MachineSupervisor {
     }
     await this.#files.resumeErasures();
     this.#storedSeeds = await this.#files.readSeeds();
+    this.#link.clusterKey = await this.#files.readClusterKey();
     const shards: number[] = [];
     for (const shard of [homeShard, ...(await this.#files.shards())])
       if (await this.#files.hasData(shard)) shards.push(shard);
@@ -223,6 +226,7 @@ export class MachineSupervisor {
         : this.members.joins.has(shard) && !member.wasReady;
       const isJoining = isUnbound && erasure === undefined;
       this.#cluster ||= stored?.cluster ?? "";
+      this.#link.clusterKey = stored?.key ?? this.#link.clusterKey;
       const state = isJoining ? "joining" : isReady ? "ready" : "starting";
       members.push({ shard, state, split: stored?.split, incarnation: stored?.incarnation, problem });
     }
@@ -260,9 +264,11 @@ export class MachineSupervisor {
     // A founder needs no stored addresses while it has its member of shard 0, and its settings name the others.
     const configured = this.#seedsWith([this.#link.announcedPeer], true);
     const isFounder = hasHome && !isRetiring && seeds.every((seed) => configured.includes(seed));
-    if ((!isFounder || removed.length > 0) && seeds.join() !== this.#storedSeeds.join()) {
-      await this.#files.saveSeeds(seeds);
-      this.#storedSeeds = seeds;
+    const { clusterKey } = this.#link;
+    const isStored = seeds.join() === this.#storedSeeds.join() && clusterKey === this.#savedKey;
+    if ((!isFounder || removed.length > 0) && !isStored) {
+      await this.#files.saveSeeds(seeds, clusterKey);
+      [this.#storedSeeds, this.#savedKey] = [seeds, clusterKey];
     }
     for (const shard of [...members.processes.keys()]) {
       const stored = await this.#files.read(shard).catch(() => undefined);

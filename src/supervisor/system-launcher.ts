@@ -1,9 +1,12 @@
 import { spawn } from "node:child_process";
+import type { NodeConfig } from "../node/node-config.ts";
 import { withSharedCores } from "../platform/gc-tuning.ts";
+import { systemRandom } from "../platform/random.ts";
 import type { RuntimeAccess } from "../server/access/port-access.ts";
 import type { Launcher } from "./launcher.ts";
 
 export interface SystemLauncherOptions {
+  readonly config: NodeConfig;
   /** The arguments and environment with which `kvorum` reads the machine's settings. */
   readonly args: readonly string[];
   readonly environment: NodeJS.ProcessEnv;
@@ -12,7 +15,10 @@ export interface SystemLauncherOptions {
 }
 
 /** Runs members in child processes. They are detached from the terminal's Ctrl-C, so that they can be stopped in order. */
-export function systemLauncher({ args, environment, onOutput }: SystemLauncherOptions): Launcher {
+export function systemLauncher({ config, args, environment, onOutput }: SystemLauncherOptions): Launcher {
+  // In-memory shards have no cluster key, and no other node may connect to them.
+  const needsSecret = config.memory && config.place.secret === "";
+  const secret = needsSecret && { KVORUM_CLUSTER_SECRET: systemRandom.bytes(32).toString("hex") };
   return ({ id, role, isFirstStart, onReady, onAccess }) => {
     // A restart must not undo a change to the default user that was made since the supervisor started.
     const own = args.filter((arg) => isFirstStart || arg !== "--reset-default-user");
@@ -21,7 +27,7 @@ export function systemLauncher({ args, environment, onOutput }: SystemLauncherOp
       [process.argv[1]!, ...own, "--shard-member", JSON.stringify(role)],
       {
         stdio: ["ignore", "pipe", "pipe", "ipc"],
-        env: withSharedCores(environment),
+        env: withSharedCores({ ...environment, ...secret }),
         detached: true,
       },
     );

@@ -61,6 +61,7 @@ export async function runMachine(
     logger,
     platform: systemPlatform,
     launcher: systemLauncher({
+      config,
       args: process.argv.slice(2),
       environment: process.env,
       onOutput: (id, line) =>

@@ -54,6 +54,11 @@ export class PeerBoots {
     return new PeerBoots(disk, directory, (await readPeerBoots(disk, directory)) ?? new Map());
   }
 
+  /** Whether a member has ever connected to this node. */
+  has(id: string): boolean {
+    return this.#boots.has(id);
+  }
+
   /**
    * Validates and saves a peer's boot record. Resolves with the reason if the peer is rejected, otherwise
    * with undefined.

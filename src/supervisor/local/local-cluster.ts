@@ -128,7 +128,12 @@ export class LocalCluster {
     return new MachineSupervisor({
       config,
       platform: systemPlatform,
-      launcher: systemLauncher({ args, environment, onOutput: (id, line) => onOutput(node, id, line) }),
+      launcher: systemLauncher({
+        config,
+        args,
+        environment,
+        onOutput: (id, line) => onOutput(node, id, line),
+      }),
       homeRestart: "never",
       containerBytes: settings.machineBytes,
       logger: { info: print, error: print },
