@@ -28,7 +28,6 @@ function lineOf(command: Command): string {
     copiesData: copiesData(command),
     copiesAcrossDatabases: copiesAcrossDatabases(command),
     needsUsers: command.needsUsers,
-    reachesClients: command.reachesClients,
     subscribes: command.subscribes !== undefined,
     publishes: command.publishes !== undefined,
     noReadLease: !command.mayUseLease,

@@ -21,7 +21,6 @@ import type { Settings } from "../settings/settings.ts";
 import type { SettingValues } from "../settings/table.ts";
 import type { Watches } from "../watches/contract.ts";
 import type { AccessControl } from "./access/access-control.ts";
-import type { PasswordSetting } from "./access/configured-password.ts";
 import type { RenamedCommands } from "./access/renamed-commands.ts";
 import type { Admission } from "./admission.ts";
 import type { Backups } from "./backups.ts";
@@ -270,8 +269,6 @@ export interface ServerParts {
   readonly ignoresEtcdDatabase?: () => boolean;
   /** Whether this node has joined an existing cluster, and had not received its data before this process started. */
   readonly isJoining?: () => boolean;
-  /** Absent if `requirepass` must not change stored users, as on a node that copies its data for a split. */
-  readonly passwordSetting?: PasswordSetting | undefined;
   /** The log index at which this node joined its cluster; undefined for a founder. */
   readonly joinedAt?: () => number | undefined;
   /**

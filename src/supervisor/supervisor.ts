@@ -265,7 +265,8 @@ export class MachineSupervisor {
     const configured = this.#seedsWith([this.#link.announcedPeer], true);
     const isFounder = hasHome && !isRetiring && seeds.every((seed) => configured.includes(seed));
     const { clusterKey } = this.#link;
-    const isStored = seeds.join() === this.#storedSeeds.join() && clusterKey === this.#savedKey;
+    const isStored =
+      seeds.join() === this.#storedSeeds.join() && (seeds.length === 0 || clusterKey === this.#savedKey);
     if ((!isFounder || removed.length > 0) && !isStored) {
       await this.#files.saveSeeds(seeds, clusterKey);
       [this.#storedSeeds, this.#savedKey] = [seeds, clusterKey];

@@ -94,30 +94,6 @@ test("every new wrong login takes a slow hash, and the logins of a pool share on
   assert.deepEqual(new Set(await Promise.all(pool)), new Set([true]));
 });
 
-test("a client that connected while the users were loading needs the default user's password", async () => {
-  await using node = await LiveServer.start({});
-  const { replica } = node.server;
-  using admin = await RawClient.connect(node.port);
-  await admin.call("PING");
-  const loading = { value: { everything: "LOADING" }, configurable: true, writable: true };
-  Object.defineProperty(replica, "unavailability", loading);
-  using early = await RawClient.connect(node.port);
-  await early.call("PING");
-  const { state } = [...node.server.clients.values()].at(-1)!;
-  const { remoteAddress } = state;
-  Object.defineProperty(state, "remoteAddress", { value: "192.0.2.1:50000" });
-  assert.equal(await early.call("CONFIG", "SET", "timeout", "1"), "-LOADING");
-  using listener = await RawClient.connect(node.port);
-  assert.equal(await listener.call("MONITOR"), "OK");
-  Object.defineProperty(replica, "unavailability", { ...loading, value: undefined });
-  await admin.call("ACL", "SETUSER", "default", "resetpass", ">secret");
-  await listener.rest();
-  assert.match(String(await early.call("GET", "a")), /^-NOAUTH/);
-  assert.equal(await admin.call("GET", "a"), null);
-  // The connection was counted under its real address.
-  Object.defineProperty(state, "remoteAddress", { value: remoteAddress });
-});
-
 test("the users stay in effect while a snapshot replaces the state", async () => {
   await using node = await LiveServer.start({});
   const { replica } = node.server;

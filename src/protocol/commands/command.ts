@@ -77,7 +77,6 @@ export function toCommand(
     hasManyReplies: row.hasManyReplies,
     blocksConnection: row.blocksConnection,
     reaches: row.reaches,
-    reachesClients: row.reachesClients,
     changesUsers: row.changesUsers,
     ignoresReadLease: row.ignoresReadLease,
     isEtcdRequest: row.isEtcdRequest,

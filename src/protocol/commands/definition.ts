@@ -140,19 +140,13 @@ export interface CommandDefinition {
    */
   readonly reaches?: KeyReach;
   /**
-   * When a member that has just started holds the command until it knows the current users. The default is "always"
-   * for a write, "asRead" for a read, and otherwise never. Subcommands inherit this.
+   * When a restarted member that serves its stored users holds the command until it has the current ones. The default
+   * is "always" for a write, "asRead" for a read, and otherwise never. Subcommands inherit this.
    *
-   *     always         the command needs the leader anyway
-   *     asRead         unless the client accepts stale reads, and the member has users of its own
-   *     whileJoining   only while the member has no users of its own
+   *     always   the command needs the leader anyway
+   *     asRead   unless the client accepts stale reads
    */
-  readonly needsUsers?: "always" | "asRead" | "whileJoining";
-  /**
-   * Set if a loading member could execute the command, and it exchanges data with other clients. It then waits until
-   * the users are loaded. Subcommands inherit this.
-   */
-  readonly reachesClients?: true;
+  readonly needsUsers?: "always" | "asRead";
   /** Set if the command changes the stored users. No follower commits it before the leader does. */
   readonly changesUsers?: true;
   /** Set if clients coordinate through the command, so that it must not depend on clocks. Subcommands inherit this. */

@@ -10,7 +10,6 @@ const inheritedFields = [
   "categories",
   "parsesSubcommand",
   "needsUsers",
-  "reachesClients",
   "ignoresReadLease",
   "isEtcdRequest",
 ] as const;

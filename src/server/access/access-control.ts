@@ -23,7 +23,6 @@ import { describeClient } from "../commands/client/describe.ts";
 import type { ClientState } from "../connection/client-state.ts";
 import type { ClientContext, ServerContext } from "../context.ts";
 import { AccessLog, type DeniedRequest } from "./access-log.ts";
-import { ConfiguredPassword } from "./configured-password.ts";
 import { ConfiguredUsers } from "./configured-users.ts";
 import { EarlyClients } from "./early-clients.ts";
 import { type Caller, Logins } from "./logins.ts";
@@ -40,7 +39,6 @@ export class AccessControl {
   readonly passwords: Passwords = new Passwords();
   readonly logins: Logins;
   readonly configured: ConfiguredUsers;
-  readonly configuredPassword: ConfiguredPassword;
   readonly store: UserStore;
   readonly early: EarlyClients;
   readonly requirepass: StoredPassword;
@@ -80,7 +78,6 @@ export class AccessControl {
     this.early = new EarlyClients(server);
     this.requirepass = new StoredPassword(server);
     this.configured = new ConfiguredUsers(server);
-    this.configuredPassword = new ConfiguredPassword(server);
     server.replica.store.users.onDenied = ({ reason, context, object, user, out }) => {
       const caller = out instanceof KeptReplyWriter ? out.caller : out;
       for (const client of server.clients.values())
@@ -351,7 +348,7 @@ export class AccessControl {
   enforce(): void {
     const { users } = this;
     this.#hasServed ||= this.#server.replica.availability.hasData;
-    this.requirepass.history.follow();
+    if (this.early.isCaughtUp && !this.store.isCopy) this.requirepass.history.follow(users.get(defaultUser)!);
     if (!this.#mustEnforce) return;
     this.#mustEnforce = false;
     for (const client of this.#server.clients.values()) {

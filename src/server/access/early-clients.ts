@@ -21,6 +21,16 @@ export interface EarlyLogin {
   check?: Promise<void> | undefined;
 }
 
+/** A change of the users that the member's configuration may require before it serves clients. */
+export interface StartupCheck {
+  /** Whether the stored users may be about to change, so that they must not admit anyone. */
+  readonly isPending: boolean;
+  /** Ends `isPending` if the stored users need no change, for a member that finds no leader. It is called repeatedly. */
+  checkStoredUsers(): void;
+  /** Called once the member has the current users. Calls `done` when it may serve them. */
+  apply(done: () => void): void;
+}
+
 const usersChanged = "CLUSTERDOWN the users have changed: this was not applied, try again";
 const usersUnknown =
   "LOADING this member does not know the current users yet: try again, or use another member";
@@ -31,11 +41,15 @@ export const startupCommands: ReadonlySet<string> = new Set([
   "client|setinfo",
   "client|setname",
   "command|docs",
+  "consistency|read",
+  "consistency|write",
   "hello",
   "info",
   "kvorum|status",
   "ping",
   "quit",
+  "readonly",
+  "readwrite",
   "reset",
 ]);
 
@@ -50,9 +64,11 @@ export const startupCommands: ReadonlySet<string> = new Set([
  *     caught up      It has had the current users. The earlier logins are checked again
  */
 export class EarlyClients {
+  /** Set before the member loads its data. */
+  check: StartupCheck = { isPending: false, checkStoredUsers() {}, apply: (done) => done() };
   readonly #server: ServerContext;
   #isCaughtUp: boolean;
-  /** Whether the member has reached the leader. It is caught up once its `requirepass` is in effect too. */
+  /** Whether the member has reached the leader. It is caught up once `check` is done too. */
   #hasReachedLeader: boolean;
   #isReading = false;
   /** The monotonic time since which the member has had complete data. */
@@ -87,8 +103,7 @@ export class EarlyClients {
     if (access.configured.isStarting) return true;
     if (this.#isCaughtUp) return false;
     this.#loadedMs = this.#isLoading ? undefined : (this.#loadedMs ?? coarseMs);
-    if (this.#loadedMs === undefined || parts.isJoining?.() || access.configuredPassword.isPending)
-      return true;
+    if (this.#loadedMs === undefined || parts.isJoining?.() || this.check.isPending) return true;
     const waitMs = replica.availability.hasLeader ? settings.writeTimeoutMs : limits.startUsersWaitMs;
     return coarseMs - this.#loadedMs < waitMs;
   }
@@ -194,7 +209,7 @@ export class EarlyClients {
 
   /** Releases the clients that wait for the users, and reviews the logins of idle clients. Call it periodically. */
   tick(): void {
-    if (!this.#isCaughtUp && !this.#isLoading) this.#server.access.configuredPassword.checkStoredUsers();
+    if (!this.#isCaughtUp && !this.#isLoading) this.check.checkStoredUsers();
     if (this.lacksUsers) return;
     this.#awaitingUsers.release();
     this.#connecting.release();
@@ -255,7 +270,7 @@ export class EarlyClients {
     const { access } = this.#server;
     // Reading the users adopts the stored password, which a member does only until it has caught up.
     void access.users;
-    access.configuredPassword.apply(() => {
+    this.check.apply(() => {
       this.#isCaughtUp = true;
       this.tick();
     });

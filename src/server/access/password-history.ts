@@ -1,6 +1,12 @@
 import { configuredPasswordRow } from "../../engine/state/stored-settings.ts";
-import { defaultUser } from "../../engine/state/users/users.ts";
-import type { ServerContext } from "../context.ts";
+import type { User } from "../../engine/state/users/user.ts";
+import type { Replica } from "../../replica/contract.ts";
+import type { ReplicatedSettings } from "../settings/replicated-settings.ts";
+
+interface HistoryParts {
+  readonly replica: Replica;
+  readonly replicatedSettings: ReplicatedSettings;
+}
 
 /** Followed by a hash, the name of a row that records when the cluster first had that password. */
 const rowPrefix = "requirepass used ";
@@ -9,11 +15,11 @@ const recentMax = 32;
 
 /** The hashes of the passwords that the user "default" has had, by which a member recognizes an outdated `requirepass`. */
 export class PasswordHistory {
-  readonly #server: ServerContext;
+  readonly #server: HistoryParts;
   /** The user whose passwords were last recorded. */
-  #recorded: unknown;
+  #recorded: User | undefined;
 
-  constructor(server: ServerContext) {
+  constructor(server: HistoryParts) {
     this.#server = server;
   }
 
@@ -36,12 +42,10 @@ export class PasswordHistory {
     return Object.fromEntries(names.filter((name) => !settings.get(name)).map((name) => [name, "yes"]));
   }
 
-  /** On the leader of shard 0, records the passwords that ACL rules have given to "default". Call it after each change. */
-  follow(): void {
-    const { access, replica, replicatedSettings } = this.#server;
-    const user = access.users.get(defaultUser)!;
-    if (user === this.#recorded || !access.early.isCaughtUp || access.store.isCopy) return;
-    if (replica.persistence === undefined || !replica.leads) return;
+  /** On the leader, records the passwords that ACL rules have given to "default". Call it after each change. */
+  follow(user: User): void {
+    const { replica, replicatedSettings } = this.#server;
+    if (user === this.#recorded || replica.persistence === undefined || !replica.leads) return;
     this.#recorded = user;
     const rows = this.rowsFor(user.rules.passwords);
     // A failed write is retried in the background.

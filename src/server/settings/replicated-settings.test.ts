@@ -14,7 +14,10 @@ function restartedMember(leads: boolean, members: number) {
   const clock = new TurnClock();
   const engine = new Engine([1, 2]);
   const replica = new MemoryReplica(engine, clock);
-  const status = { leaderId: "n1", configuration: { members: Array.from({ length: members }) } };
+  const status = {
+    leaderId: "n1",
+    configuration: { members: Array.from({ length: members }, () => ({ isVoter: true })) },
+  };
   Object.assign(replica, { leads, status, persistence: {} });
   const reads: ((error: string) => void)[] = [];
   Object.assign(replica, { barrier: (_: unknown, done: (error: string) => void) => reads.push(done) });

@@ -89,7 +89,6 @@ export const aclDefinitions: readonly CommandDefinition[] = family("server", [
         since: "kvorum",
         arity: 4,
         flags: ["noscript", "no_multi", "stale"],
-        needsUsers: "whileJoining",
         summary: "Checks a user's password, and returns the token for the REST API",
         complexity: "O(1)",
         syntax: "username password",

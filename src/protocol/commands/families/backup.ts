@@ -30,7 +30,6 @@ const replicaOf = {
 export const backupDefinitions: readonly CommandDefinition[] = family("server", [
   {
     ...define("backup", -2, "", "Reads a backup from a node", "Depends on the subcommand"),
-    needsUsers: "whileJoining",
     subcommands: [
       help("BACKUP", { flags }),
       {

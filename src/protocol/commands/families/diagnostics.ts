@@ -202,8 +202,6 @@ export const diagnosticDefinitions: readonly CommandDefinition[] = family("serve
     name: "monitor",
     arity: 1,
     flags: ["admin", "noscript", "loading", "stale"],
-    needsUsers: "whileJoining",
-    reachesClients: true,
     since: "1.0.0",
     changesConnection: true,
     hasManyReplies: true,

@@ -1,18 +1,10 @@
-import { aclFileRows } from "../../engine/state/stored-settings.ts";
-import { defaultUser } from "../../engine/state/users/users.ts";
-import { poll } from "../../platform/retry.ts";
-import type { ServerContext } from "../context.ts";
-import { changeUser } from "./user-changes.ts";
-
-/** What a durable node tells its server about the setting `requirepass`. */
-export interface PasswordSetting {
-  /** Where it is set, such as "KVORUM_REQUIREPASS". */
-  readonly source: string;
-  /** Whether the node is a read replica, whose settings never change the cluster's password. */
-  readonly isReplica: boolean;
-  /** Stops the node with an error. */
-  refuse(reason: string): void;
-}
+import { aclFileRows } from "../engine/state/stored-settings.ts";
+import { defaultUser } from "../engine/state/users/users.ts";
+import { poll } from "../platform/retry.ts";
+import type { StartupCheck } from "../server/access/early-clients.ts";
+import { changeUser } from "../server/access/user-changes.ts";
+import type { ServerContext } from "../server/context.ts";
+import type { NodeConfig } from "./node-config.ts";
 
 /**
  *     current    the user "default" has this password
@@ -29,22 +21,30 @@ const remedy = "set it to the current password, or start one voter with --reset-
  * Applies a starting member's `requirepass` once the user "default" has ACL rules, which then hold the password of all
  * members. A password replaces the stored one only if the cluster has never had it, or requires none.
  */
-export class ConfiguredPassword {
+export class ConfiguredPassword implements StartupCheck {
   readonly #server: ServerContext;
+  readonly #sources: NodeConfig["sources"];
+  readonly #refuse: (reason: string) => void;
   #state: "unchecked" | "checking" | "applying" | "settled" = "unchecked";
 
-  constructor(server: ServerContext) {
+  /** `refuse` stops the node with an error. */
+  constructor(server: ServerContext, { sources }: NodeConfig, refuse: (reason: string) => void) {
     this.#server = server;
+    this.#sources = sources;
+    this.#refuse = refuse;
   }
 
-  /** Whether the stored password may be about to be replaced, so that it must not admit anyone. */
+  /** Whether a node has a password to apply. A copy for a split follows the other members of its machine. */
+  static isNeeded({ server, memory, resetsDefaultUser, place }: NodeConfig): boolean {
+    return server.requirepass !== "" && !memory && !resetsDefaultUser && place.split === undefined;
+  }
+
   get isPending(): boolean {
-    return this.#state === "applying" || (this.#state !== "settled" && this.#isOverridden);
+    return this.#state === "applying" || (this.#state !== "settled" && this.#server.access.isDefaultChanged);
   }
 
-  /** Lets a member that finds no leader serve its stored users, unless its configuration has changed. */
   checkStoredUsers(): void {
-    if (this.#state !== "unchecked" || !this.#isOverridden) return;
+    if (this.#state !== "unchecked" || !this.#server.access.isDefaultChanged) return;
     this.#state = "checking";
     const settle = (verdict: Verdict): void => {
       if (this.#state !== "checking") return;
@@ -57,36 +57,30 @@ export class ConfiguredPassword {
     this.#judge().then(settle, () => {});
   }
 
-  /** Call this once the member has the current users. Calls `done` when it may serve them, which can be at once. */
   apply(done: () => void): void {
     const { access, clock, shutdown } = this.#server;
-    const finish = (): void => {
-      this.#state = "settled";
-      done();
-    };
     const attempt = async (): Promise<boolean | undefined> => {
       // The users of the configuration are stored first, because they may include "default".
       if (access.configured.isStarting) return undefined;
       if (access.isDefaultChanged && !(await this.#reconcile())) return false;
       // No client can replace the password before it is recorded, so the next start recognizes it.
       await access.requirepass.inherited.record();
-      finish();
+      this.#state = "settled";
+      done();
       return true;
     };
     this.#state = "applying";
     const options = { backoff: { minMs: 10, maxMs: retryMs }, isWanted: () => !shutdown.hasBegun };
-    if (this.#isSet) void poll(clock, options, () => attempt().catch(() => undefined));
-    else finish();
+    void poll(clock, options, () => attempt().catch(() => undefined));
   }
 
   /** Acts on the verdict, and resolves with whether the member may serve clients. */
   async #reconcile(): Promise<boolean> {
     const { access, parts, settings } = this.#server;
-    const { source, refuse } = parts.passwordSetting!;
-    const name = `requirepass (${source})`;
+    const name = `requirepass (${this.#sources.requirepass})`;
     const verdict = await this.#judge();
     if (verdict === "unclear") {
-      refuse(`${name} is not the password of the user default, and may be outdated; ${remedy}`);
+      this.#refuse(`${name} is not the password of the user default, and may be outdated; ${remedy}`);
       return false;
     }
     if (verdict === "changed") {
@@ -106,7 +100,8 @@ export class ConfiguredPassword {
     const { history, inherited, isConfiguredOne } = access.requirepass;
     const find = (hashes: Iterable<string>): Promise<string | undefined> =>
       access.passwords.find(Buffer.from(settings.initial.requirepass), hashes);
-    const changed = parts.passwordSetting!.isReplica ? "unclear" : "changed";
+    // The settings of a read replica never change its primary.
+    const changed = this.#sources["replica-of"] === "default" ? "changed" : "unclear";
     const { needsNoPassword, passwords } = access.users.get(defaultUser)!.rules;
     if (needsNoPassword) return changed;
     if (await find(passwords)) return "current";
@@ -125,15 +120,5 @@ export class ConfiguredPassword {
     // A node that joins has no earlier configuration in this cluster. A founder without a record had no password.
     const isEdited = previous === undefined ? parts.joinedAt?.() === undefined : previous.hash !== undefined;
     return isEdited || replica.status?.configuration.members.length === 1 ? changed : "unclear";
-  }
-
-  get #isSet(): boolean {
-    const { parts, settings } = this.#server;
-    return parts.passwordSetting !== undefined && settings.initial.requirepass !== "";
-  }
-
-  /** Whether stored rules take precedence over this member's `requirepass`. */
-  get #isOverridden(): boolean {
-    return this.#isSet && this.#server.access.isDefaultChanged;
   }
 }
