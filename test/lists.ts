@@ -12,6 +12,7 @@ export const slowLists: Readonly<Record<string, readonly string[]>> = {
     "test/etcd/access.",
     "test/http/dashboard-api.",
     "test/http/monitoring.",
+    "test/production/",
     "test/rest/connections.",
     "test/security/",
     "test/server/full-store.",

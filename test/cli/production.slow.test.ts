@@ -1,87 +1,16 @@
 import assert from "node:assert/strict";
-import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { parse } from "yaml";
-import { type Ending, type Running, runKvorum, startKvorum } from "../support/command-line.ts";
-import { reservePort } from "../support/ports.ts";
-import { TemporaryFolder } from "../support/temporary-folder.ts";
+import { configurationOf, PageCluster, page, password } from "../production/page-cluster.ts";
+import { runKvorum } from "../support/command-line.ts";
 import { until } from "../support/until.ts";
 
-const page = readFileSync(join(import.meta.dirname, "../../../docs/operations/production.md"), "utf8");
 const clusterPage = readFileSync(join(import.meta.dirname, "../../../docs/operations/cluster.md"), "utf8");
-const password = "production-test";
-
-function configurationOf(title: string): string {
-  return /```yaml\n(.*?)```/s.exec(page.split(`### ${title}\n`)[1]!)![1]!;
-}
-
-/** The page's cluster, with its addresses mapped to loopback ports and its paths to a temporary folder. */
-class PageCluster {
-  readonly folder = new TemporaryFolder();
-  readonly members = new Map<number, Running>();
-  #firstPort = 0;
-
-  async start(title: string): Promise<void> {
-    this.#firstPort = await reservePort(10);
-    const yaml = configurationOf(title);
-    assert.ok(["requirepass", ...Object.keys(parse(yaml))].length <= 10);
-    await this.succeed(this.local(/kvorum (cert .*)/.exec(page)![1]!).split(" "));
-    // Loopback needs no authentication, so validate the original addresses too. This opens no port.
-    await this.succeed(["config", "check", "--config", this.#write("original", yaml)]);
-    for (const n of [1, 2, 3]) this.startMember(n, yaml);
-    await Promise.all([...this.members.values()].map((member) => member.sees(/serves on/)));
-    await this.untilStatus(/```text\n *(.*)/.exec(page)![1]!);
-    assert.equal(await this.call("set", "greeting", "hello"), "OK\n");
-    const anonymous = await runKvorum(["get", "greeting", "-c", this.local("10.0.0.2:6379")]);
-    assert.match(anonymous.stderr, /NOAUTH|password/);
-  }
-
-  startMember(n: number, yaml: string): void {
-    const own = yaml.replace("id: n1", `id: n${n}`).replaceAll("listen: 10.0.0.1", `listen: 10.0.0.${n}`);
-    const environment = { KVORUM_REQUIREPASS: password };
-    const options = { directory: this.folder.path, environment, runMsMax: 600_000 };
-    this.members.set(n, startKvorum(["start", "--config", this.#write(`n${n}`, this.local(own))], options));
-  }
-
-  local(text: string): string {
-    const offsets: Record<string, number> = { 6379: 0, 2379: 5, 16379: 10_000 };
-    return text.replace(/10\.0\.0\.(\d)(?::(\d+))?/g, (_, n, port) =>
-      port === undefined ? "127.0.0.1" : `127.0.0.1:${this.#firstPort + Number(n) + offsets[port]!}`,
-    );
-  }
-
-  async succeed(args: readonly string[]): Promise<Ending> {
-    const environment = { KVORUM_REQUIREPASS: password, KVORUM_PASSWORD: password };
-    const ending = await runKvorum(args, { directory: this.folder.path, environment });
-    assert.equal(ending.code, 0, ending.stdout + ending.stderr);
-    return ending;
-  }
-
-  async call(...args: string[]): Promise<string> {
-    const connection = this.local(/kvorum status --check (-c .*)/.exec(page)![1]!).split(" ");
-    return (await this.succeed([...args, ...connection])).stdout;
-  }
-
-  untilStatus(text: string): Promise<void> {
-    return until(async () => (await this.call("status")).includes(text), 200);
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all([...this.members.values()].map((member) => member.kill()));
-    this.folder[Symbol.dispose]();
-  }
-
-  #write(name: string, yaml: string): string {
-    const path = join(this.folder.path, `${name}.yaml`);
-    writeFileSync(path, yaml.replaceAll("/etc/kvorum/", "").replace("/var/backups/kvorum", "backups"));
-    return path;
-  }
-}
 
 test("the cache starts, and a failed member is replaced as the page describes", async () => {
   await using cluster = new PageCluster();
-  await cluster.start("Cache");
+  await cluster.start(configurationOf("Cache"));
   assert.match(await cluster.call("info", "memory"), /maxmemory_policy:allkeys-lru/);
   await cluster.members.get(3)!.kill();
   await cluster.untilStatus("No more members may fail: 2 of 3");
@@ -104,7 +33,7 @@ test("the cache starts, and a failed member is replaced as the page describes", 
 
 test("the store for sessions and queues starts, writes backups, and can be restored to a typed time", async () => {
   await using cluster = new PageCluster();
-  await cluster.start("Sessions and queues");
+  await cluster.start(configurationOf("Sessions and queues"));
   const backups = join(cluster.folder.path, "backups");
   await until(() => existsSync(backups) && readdirSync(backups).some((name) => name.endsWith(".kvorum")));
   await cluster.call("status", "--check");
@@ -131,7 +60,7 @@ test("the store for sessions and queues starts, writes backups, and can be resto
 
 test("the store for coordination starts, and etcd clients log in as root", async () => {
   await using cluster = new PageCluster();
-  await cluster.start("Coordination");
+  await cluster.start(configurationOf("Coordination"));
   const post = (path: string, body: object, authorization = ""): Promise<Response> =>
     fetch(`http://${cluster.local("10.0.0.2:2379")}/v3/${path}`, {
       method: "POST",

@@ -1,0 +1,170 @@
+import assert from "node:assert/strict";
+import { request } from "node:https";
+import { text } from "node:stream/consumers";
+import { Etcd3 } from "etcd3";
+import { Redis } from "ioredis";
+import { createClient } from "redis";
+import { KvClient } from "../../src/client/api/client.ts";
+import { restTokenOf } from "../../src/server/access/rest-token.ts";
+
+/** What an application is given: the addresses of all members, the CA, and its own user. */
+export interface Access {
+  readonly redis: readonly string[];
+  readonly etcd: readonly string[];
+  readonly rest: readonly string[];
+  readonly ca: Buffer;
+  readonly username: string;
+  readonly password: string;
+  /** Reports an error that the client emits outside of a request. */
+  readonly onError: (error: Error) => void;
+}
+
+export interface Application {
+  /** Each one performs and checks a unit of work, and is repeated independently of the others. */
+  readonly workers: readonly ((round: number) => Promise<void>)[];
+  close(): unknown;
+}
+
+export interface Use {
+  /** The ACL rules of its user. */
+  readonly rules: string;
+  /** Matches the errors of a broken connection, if the client does not retry after them. */
+  readonly brokenConnection?: RegExp;
+  open(access: Access): Promise<Application>;
+}
+
+const socketErrors =
+  /^(?:connect |read |write )?E(?:CONNREFUSED|CONNRESET|PIPE)|^Socket closed unexpectedly|socket (?:hang up|disconnected)/;
+
+/** The uses of a cluster, by the name of the user. Clients that know only one address connect to each member. */
+export const uses: Readonly<Record<string, Use>> = {
+  cache: {
+    rules: "+@all -@dangerous +info ~cache:*",
+    async open({ redis, ca, username, password, onError }) {
+      const options = { username, password, tls: { ca }, maxRetriesPerRequest: null };
+      const clients = redis.map((address) => new Redis(`redis://${address}`, options));
+      for (const client of clients)
+        client.on("error", (error) => socketErrors.test(error.message) || onError(error));
+      const workers = clients.map((client, n) => async (round: number) => {
+        await client.set(`cache:${n}`, round, "EX", 600);
+        assert.equal(await client.get(`cache:${n}`), String(round));
+      });
+      return { workers, close: () => clients.map((client) => client.disconnect()) };
+    },
+  },
+
+  sessions: {
+    rules: "+@read +@write ~session:*",
+    brokenConnection: socketErrors,
+    async open({ redis, ca, username, password, onError }) {
+      const clients = redis.map((address) =>
+        createClient({
+          url: `rediss://${address}`,
+          username,
+          password,
+          socket: { tls: true, ca },
+          commandOptions: { timeout: 0 },
+        }).on("error", onError),
+      );
+      await Promise.all(clients.map((client) => client.connect()));
+      const workers = clients.map((client, n) => async (round: number) => {
+        await client.hSet(`session:${n}`, { round });
+        assert.equal(await client.hGet(`session:${n}`, "round"), String(round));
+      });
+      return { workers, close: () => clients.map((client) => client.destroy()) };
+    },
+  },
+
+  configuration: {
+    rules: "+@all -@dangerous ~shop/*",
+    async open(access) {
+      const [writer, reader] = [kvClient(access, 0), kvClient(access, 1)];
+      const changes = (await reader.watch("shop/burst"))[Symbol.asyncIterator]();
+      const config = await writer.config("shop/");
+      const work = async (round: number): Promise<void> => {
+        await config.set("burst", round);
+        assert.deepEqual({ ...config.current }, { burst: round });
+        assert.equal((await changes.next()).value?.value, String(round));
+      };
+      return { workers: [work], close: () => [writer.destroy(), reader.destroy()] };
+    },
+  },
+
+  discovery: {
+    rules: "+@all -@dangerous ~services/*",
+    async open(access) {
+      const client = kvClient(access, 1);
+      const service = client.service("api");
+      await service.register({ address: "permanent" }, { ttl: 30_000 });
+      const work = async (): Promise<void> =>
+        assert.deepEqual(await service.list(), [{ address: "permanent" }]);
+      return { workers: [work], close: () => client.destroy() };
+    },
+  },
+
+  locks: {
+    rules: "+@all -@dangerous ~report*",
+    async open(access) {
+      const clients = [0, 1, 2].map((n) => kvClient(access, n));
+      let count = 0;
+      const workers = clients.map((client) => async () => {
+        await client.withLock("report/lock", async () =>
+          assert.equal(await client.increment("reports"), ++count),
+        );
+      });
+      return { workers, close: () => clients.map((client) => client.destroy()) };
+    },
+  },
+
+  flags: {
+    rules: "+@read +@write ~flag:*",
+    brokenConnection: socketErrors,
+    async open({ rest, ca, username, password }) {
+      const authorization = `Bearer ${restTokenOf({ user: username, password: Buffer.from(password) })}`;
+      const post = (address: string, ...command: string[]): Promise<string> =>
+        new Promise((resolve, reject) => {
+          request(`https://${address}`, { method: "POST", ca, headers: { authorization } }, (response) =>
+            resolve(text(response)),
+          )
+            .on("error", reject)
+            .end(JSON.stringify(command));
+        });
+      const workers = rest.map((address, n) => async (round: number) => {
+        assert.equal(await post(address, "SET", `flag:${n}`, `on ${round}`), '{"result":"OK"}');
+        assert.equal(await post(address, "GET", `flag:${n}`), `{"result":"on ${round}"}`);
+      });
+      return { workers, close() {} };
+    },
+  },
+
+  metadata: {
+    rules: "role:metadata",
+    brokenConnection:
+      /^14 UNAVAILABLE: (?:Connection dropped|No connection established|read ECONNRESET|write EPIPE)/i,
+    async open({ etcd, ca, username, password }) {
+      const clients = etcd.map((address) => etcdClient(address, ca, username, password));
+      const workers = clients.map((client, n) => async (round: number) => {
+        await client.put(`files/${n}`).value(round);
+        assert.equal(await client.get(`files/${n}`).number(), round);
+      });
+      return { workers, close: () => clients.map((client) => client.close()) };
+    },
+  },
+};
+
+/** Returns a client that has to discover the members other than the one with the index `n`. */
+function kvClient({ redis, ca, username, password }: Access, n: number): KvClient {
+  return new KvClient({ addresses: [redis[n]!], username, password, tls: { ca }, timeout: 60_000 });
+}
+
+export function etcdClient(address: string, ca: Buffer, username: string, password: string): Etcd3 {
+  // Without a circuit breaker, each error is that of its own request.
+  const direct = { execute: (call: () => unknown) => call() } as never;
+  return new Etcd3({
+    hosts: `https://${address}`,
+    credentials: { rootCertificate: ca },
+    auth: { username, password },
+    faultHandling: { host: () => direct, global: direct },
+    grpcOptions: { "grpc.max_reconnect_backoff_ms": 200, "grpc.initial_reconnect_backoff_ms": 100 },
+  });
+}
