@@ -2,7 +2,9 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { call } from "../../src/replica/caller.ts";
 import { Cluster } from "../support/cluster.ts";
+import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
@@ -130,4 +132,22 @@ test("a node whose users are not loaded is still protected by its line for defau
   assert.match(String(await client.call("GET", "a")), /^-NOAUTH/);
   assert.equal(await client.call("AUTH", "own"), "OK");
   assert.match(String(await client.call("ACL", "SETUSER", "default", "-get")), /^-ERR .* not stored/);
+});
+
+test("a stored rule that is not enforced survives ACL SAVE and a restart, but is rejected in the file", async () => {
+  using folder = new TemporaryFolder();
+  const path = join(folder.path, "users.acl");
+  writeFileSync(path, "");
+  {
+    await using node = await LiveServer.start({ aclFile: path });
+    await call(node.server.replica, ["KVORUM", "USER", "app", "on", "nopass", "~*", "+@all", "-json.get|k"]);
+    using client = await RawClient.connect(node.port);
+    assert.equal(await client.call("ACL", "SETUSER", "app", "-set"), "OK");
+    assert.equal(await client.call("ACL", "SAVE"), "OK");
+  }
+  await using node = await SpawnedNode.start("--aclfile", path);
+  using client = await RawClient.connect(node.port);
+  assert.match(String(await client.call("ACL", "LIST")), /user app on nopass .* \+@all -set,/);
+  writeFileSync(path, "user app on +@all -json.get|k\n");
+  assert.match(String(await client.call("ACL", "LOAD")), /rule 3 \(-json.get\|k\): Denying a first argument/);
 });

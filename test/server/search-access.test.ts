@@ -167,7 +167,6 @@ test("rules that were stored for Redis' search take effect, and no user loses th
     ["+@read", "search info _list", false],
     ["+@search", "search info _list create dropindex", false],
     ["+ft.search|i +ft.info|other", "search", false],
-    ["-ft.search|i", "", false],
   ] as const) {
     await using run = await start(`~* &* ${rules}`);
     const lines = ["ft.search i *", "ft.info i", "ft._list", create("i"), "ft.dropindex i"];

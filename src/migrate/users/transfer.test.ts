@@ -102,9 +102,12 @@ test("a user is not created without a restriction or role of the source, or for 
   assert.deepEqual([await call("ACL LIST"), await call("ETCD ROLES")], before);
 });
 
-test("a deny rule is dropped only if its command cannot exist", async (t) => {
+test("a deny rule is dropped only if it has no effect", async (t) => {
   const { parts, call } = await start(t);
-  const users = { app: "on +@all -absent -set (-absent +get)", debugger: "on +@all -debug|unlisted" };
+  const users = {
+    app: "on +@all -absent -json.get|k -set (-absent -ft.info|a +get)",
+    debugger: "on +@all -debug|unlisted",
+  };
   await transferAccounts(accountsOf(users), parts, "copy");
   assert.equal(await call("ACL USERS"), "app,default");
   assert.match(await call("ACL LIST"), /user app on .*\+@all -set \(.*-@all \+get\)/);

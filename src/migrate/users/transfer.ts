@@ -161,7 +161,7 @@ class UserTransfer {
     if (!report.users.includes(shown(name))) report.users.push(shown(name));
     if (wanted.dropped.length > 0)
       report.notes.push(
-        `user ${shown(name)}: dropped rules for commands that kvorum does not have: ${wanted.dropped.join(" ")}`,
+        `user ${shown(name)}: dropped rules that have no effect in kvorum: ${wanted.dropped.join(" ")}`,
       );
     return this.#hasPasswords ? "" : needsPassword;
   }

@@ -1,4 +1,5 @@
 import { unknownIn } from "../../engine/state/users/permissions.ts";
+import { whyUnenforced } from "../../engine/state/users/rule-checks.ts";
 import { SelectorRules } from "../../engine/state/users/selector-rules.ts";
 import { UserRules } from "../../engine/state/users/user-rules.ts";
 import { categoriesOf } from "../../protocol/commands/categories.ts";
@@ -9,7 +10,7 @@ export interface Translation {
   readonly user: UserRules;
   /** The arguments for ACL SETUSER. */
   readonly rules: readonly string[];
-  /** Rules that were dropped because kvorum does not have their command or category. */
+  /** Rules that were dropped because they would have no effect, such as those for commands that kvorum does not have. */
   readonly dropped: readonly string[];
   /** The first rule that kvorum cannot enforce, or "". */
   readonly unsupported: string;
@@ -25,7 +26,7 @@ const withoutEffect: ReadonlySet<string> = new Set(["sanitize-payload", "skip-sa
 export function translate(listed: readonly string[]): Translation {
   const dropped: string[] = [];
   const isKept = (rule: string): boolean => {
-    if (namesAbsentCommand(rule)) dropped.push(rule);
+    if (namesAbsentCommand(rule) || whyUnenforced(rule) !== "") dropped.push(rule);
     else return !withoutEffect.has(rule);
     return false;
   };

@@ -2,6 +2,7 @@ import { createHash } from "node:crypto";
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { aclFileRows } from "../../engine/state/stored-settings.ts";
+import { withoutUnenforced } from "../../engine/state/users/rule-checks.ts";
 import { UserRules } from "../../engine/state/users/user-rules.ts";
 import { defaultUser, roleMark } from "../../engine/state/users/users.ts";
 import { replaceTextFile, syncTextFile } from "../../log/replace-file.ts";
@@ -125,7 +126,7 @@ export class ConfiguredUsers {
     const { aclFile: path } = this.#server.settings;
     return this.#inTurn(async () => {
       await this.#server.access.store.refresh();
-      const lines = this.#storedUsers().map(([name, rules]) => `user ${name} ${rules}\n`);
+      const lines = this.#storedUsers().map(([name, rules]) => `user ${name} ${withoutUnenforced(rules)}\n`);
       const bytes = Buffer.from(lines.join(""), "latin1");
       const text = bytes.toString();
       const { users, problems } = readAclFile({ path, text }, this.#server.settings.requirepass);

@@ -1,4 +1,5 @@
 import { isAbsentName } from "../../../protocol/commands/absent.ts";
+import { commandNamed } from "../../../protocol/commands/table.ts";
 import { unknownIn } from "./permissions.ts";
 import { UserRules } from "./user-rules.ts";
 
@@ -10,8 +11,30 @@ import { UserRules } from "./user-rules.ts";
 export function applyChecked(user: UserRules, rule: string): string {
   const alone = new UserRules();
   alone.apply(rule);
-  const commands = alone.selectors.at(-1)!.commands.filter((each) => !isAbsentName(each.slice(1)));
-  return user.apply(rule) || unknownIn({ commands });
+  const { commands } = alone.selectors.at(-1)!;
+  return (
+    user.apply(rule) ||
+    commands.map(whyUnenforced).find(Boolean) ||
+    unknownIn({ commands: commands.filter((each) => !isAbsentName(each.slice(1))) })
+  );
+}
+
+/**
+ * Returns an error message for a command rule that would pass as one for an absent command, but denies something that
+ * clients can do. Returns "" for any other rule. Stored users may have such rules, which have no effect.
+ */
+export function whyUnenforced(rule: string): string {
+  if (rule === "-sentinel")
+    return "Every user may execute the commands of the Sentinel port; remove this rule";
+  const [, name = ""] = /^-(\w+\.[\w.-]+)\|[\w-]+$/.exec(rule) ?? [];
+  return commandNamed(name)?.children.length === 0
+    ? "Denying a first argument is not supported; remove this rule, and deny the command or restrict the key patterns"
+    : "";
+}
+
+/** Removes the rules that `whyUnenforced` rejects from the text of a stored user. Its permissions stay the same. */
+export function withoutUnenforced(text: string): string {
+  return text.replace(/ (-[^ )]+)/g, (word, rule: string) => (whyUnenforced(rule) === "" ? word : ""));
 }
 
 /**
