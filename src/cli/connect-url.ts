@@ -40,8 +40,3 @@ function parseUrls(text: string): Renamed {
     );
   }
 }
-
-/** Hides the user and password of an address or URL that an error message repeats. */
-export function withoutCredentials(text: string): string {
-  return text.replace(/^(.*?:\/\/)?.*@/s, "$1…@");
-}

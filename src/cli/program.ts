@@ -1,5 +1,6 @@
 import { type Command, CommanderError } from "commander";
 import { version } from "../base/version.ts";
+import { withoutCredentialsOf } from "../platform/net/url-credentials.ts";
 import { describe, exitCodeOf, exitCodes } from "./failure.ts";
 import { NarrowCommand } from "./help.ts";
 import { normalizeArguments } from "./normalize-arguments.ts";
@@ -15,7 +16,11 @@ export async function run(args: readonly string[]): Promise<number> {
   } catch (error) {
     // Commander has already printed the error or the help.
     if (error instanceof CommanderError) return error.exitCode === 0 ? exitCodes.done : exitCodes.usageError;
-    await write(process.stderr, describe(error, program.opts().verbose === true));
+    const inputs = [...args, ...Object.values(process.env).map(String)];
+    await write(
+      process.stderr,
+      withoutCredentialsOf(inputs, describe(error, program.opts().verbose === true)),
+    );
     return exitCodeOf(error);
   }
 }

@@ -4,9 +4,10 @@ import { UsageError } from "../base/errors.ts";
 import { limits } from "../base/limits.ts";
 import { expandPath, systemFiles } from "../platform/disk/files.ts";
 import type { TlsOptions } from "../platform/net/net-connect.ts";
+import { withoutCredentials } from "../platform/net/url-credentials.ts";
 import type { Target } from "../remote/target.ts";
 import { readVariable } from "../settings/variables.ts";
-import { expandUrls, withoutCredentials } from "./connect-url.ts";
+import { expandUrls } from "./connect-url.ts";
 
 const defaultHost = "127.0.0.1";
 const defaultPort = "6379";

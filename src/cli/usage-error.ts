@@ -1,3 +1,4 @@
+import { withoutCredentialsOf } from "../platform/net/url-credentials.ts";
 import { commandNamed } from "../protocol/commands/table.ts";
 import { settingForForeignName } from "../settings/suggestions.ts";
 
@@ -6,9 +7,8 @@ import { settingForForeignName } from "../settings/suggestions.ts";
  * line that says what to do. `args` is the command line and `topic` is its subcommand.
  */
 export function usageError(text: string, args: readonly string[], topic: string): string {
-  const line = text
+  const line = withoutCredentialsOf(args, text)
     .replace(/^error: /, "")
-    .replace(/(?<=:\/\/)\S*@/g, "…@")
     .trim()
     .replace(/\s*\n\s*/g, " ");
   const [, kind, word = ""] = /^unknown (command|option) '([^']+)'/.exec(line) ?? [];

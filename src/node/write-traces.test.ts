@@ -23,7 +23,7 @@ async function send(t: TestContext, listener: RequestListener) {
   const clock: Clock = { ...systemClock, every: schedule, after: schedule };
   const errors: string[] = [];
   const logger = { ...silentLogger, error: (line: string) => errors.push(line) };
-  const endpoint = `http://127.0.0.1:${(collector.address() as AddressInfo).port}`;
+  const endpoint = `http://user:secret@127.0.0.1:${(collector.address() as AddressInfo).port}/?key=secret`;
   const traces = new WriteTraces(endpoint, { clock, random: systemRandom, logger, nodeId: "n1" });
   traces.trace({ offeredMs: 1, sealedMs: 2, committedMs: 3, endMs: 4 } as WriteTimings);
   tasks[0]!();
@@ -37,8 +37,8 @@ test("a request follows redirects that keep its body, and reports the final stat
     response.writeHead([307, 308, 300][seen.length - 1]!, { location: `/${seen.length}` }).end();
   });
   await until(() => errors.length > 0);
-  assert.deepEqual(seen, ["POST /v1/traces true", "POST /1 true", "POST /2 true"]);
-  assert.match(errors[0]!, /does not accept traces: status 300;/);
+  assert.deepEqual(seen, ["POST /v1/traces?key=secret true", "POST /1 true", "POST /2 true"]);
+  assert.match(errors[0]!, /^http:..…@127.0.0.1:\d+.v1.traces\?… does not accept traces: status 300;/);
 });
 
 for (const [cause, logged] of [

@@ -5,6 +5,7 @@ import type { Clock, Timer } from "../platform/clock.ts";
 import type { Logger } from "../platform/logger.ts";
 import { exchange } from "../platform/net/http-exchange.ts";
 import { mostInformativeError } from "../platform/net/net-connect.ts";
+import { withoutCredentials } from "../platform/net/url-credentials.ts";
 import type { Random } from "../platform/random.ts";
 import type { WriteTimings, WriteTracer } from "../replica/contract.ts";
 
@@ -48,7 +49,7 @@ export class WriteTraces implements WriteTracer {
   #isSilent = false;
 
   constructor(endpoint: string, parts: TraceParts) {
-    this.#url = `${endpoint.replace(/\/+$/, "")}/v1/traces`;
+    this.#url = endpoint.replace(/\/*(?=\?|$)/, "/v1/traces");
     this.#parts = parts;
     this.#sends = parts.clock.every(sendEveryMs, () => void this.#send());
   }
@@ -112,7 +113,7 @@ export class WriteTraces implements WriteTracer {
     const problem = await this.#post(spans);
     if (problem !== "" && !this.#isSilent)
       this.#parts.logger.error(
-        `${this.#url} does not accept traces: ${problem}; they are dropped until it does`,
+        `${withoutCredentials(this.#url)} does not accept traces: ${problem}; they are dropped until it does`,
       );
     this.#isSilent = problem !== "";
   }

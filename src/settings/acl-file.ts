@@ -104,8 +104,9 @@ function readUser({ args, source }: UserLine): ConfiguredUser | string {
       rule = `${written.startsWith(">") ? "#" : "!"}${hash}`;
     }
     const problem = applyChecked(user, rule);
-    // Any other word may be a password, or the part of one after a space.
-    const shown = /^(?:[-+~%&(]|db=)/.test(rule) ? ` (${Buffer.from(rule, "latin1").toString()})` : "";
+    // Any other word may be a password, or the part of one after a space. A selector may contain one by mistake.
+    const isShown = /^(?:[-+~%&(]|db=)/.test(rule) && !/[( ][<>#!]/.test(rule);
+    const shown = isShown ? ` (${Buffer.from(rule, "latin1").toString()})` : "";
     if (problem !== "") return `error in rule ${i + 1}${shown}: ${problem}`;
   }
   return { name, rules: user.text, plainPasswords, source };

@@ -1,7 +1,11 @@
 import { KvorumError } from "../base/errors.ts";
 import { type ConfiguredUser, loadAclFile, readUserLines } from "./acl-file.ts";
-import { ConfigError } from "./config-error.ts";
-import { applyDefaultVariables, completeDefaultAddresses } from "./default-variables.ts";
+import { ConfigError, quoted } from "./config-error.ts";
+import {
+  applyDefaultVariables,
+ 
+  completeDefaultAddresses,
+} from "./default-variables.ts";
 import { Invalid } from "./definition.ts";
 import { durationWarnings, isTimeUnit, parseDuration } from "./durations.ts";
 import { type FileEntry, type FileReading, Unquoted } from "./file-entries.ts";
@@ -207,6 +211,6 @@ function invalidValue(setting: Setting, { value, source }: Given): string {
 
 function describe(value: unknown): string {
   if (value instanceof Unquoted) return value.text;
-  if (isScalar(value)) return JSON.stringify(value);
+  if (isScalar(value)) return quoted(value);
   return value === null ? "nothing" : Array.isArray(value) ? "a list" : "a map";
 }

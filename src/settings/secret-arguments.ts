@@ -61,6 +61,6 @@ function redactSettings(words: readonly string[], from: number, shown: string[])
       shown.fill(redacted, isName ? at + 1 : at);
       return;
     }
-    if (isSecret) shown.fill(redacted, at + 1, at + 2);
+    if (isSecret || words[at + 1]?.includes("://")) shown.fill(redacted, at + 1, at + 2);
   }
 }

@@ -3,6 +3,7 @@ import { limits } from "../base/limits.ts";
 import { nodeIdPattern } from "../base/node-id.ts";
 import { engineVersionHoldMin } from "../engine/version.ts";
 import { expandPath } from "../platform/disk/files.ts";
+import { withoutCredentials } from "../platform/net/url-credentials.ts";
 import { isS3, parseS3Location } from "../platform/s3/location.ts";
 import { Invalid, type SettingType, type Syntax } from "./definition.ts";
 
@@ -158,6 +159,17 @@ export function text(pattern: RegExp, expected: string): SettingType<string> {
   return textual(expected, "TEXT", (value) => (pattern.test(value) ? value : undefined));
 }
 
+const anyHttpUrl: SettingType<string> = text(
+  /^(?:https?:\/\/\S{1,500})?$/,
+  "a URL, such as http://127.0.0.1:4318",
+);
+
+/** An HTTP or HTTPS URL, or "" for none. It is output without its credentials. */
+export const httpUrl: SettingType<string> = {
+  ...anyHttpUrl,
+  format: (url, syntax) => encode(withoutCredentials(url), syntax),
+};
+
 export const directory: SettingType<string> = textual("a directory", "DIR", parsePath);
 export const file: SettingType<string> = textual("a file", "FILE", parsePath);
 
@@ -177,6 +189,8 @@ export const directoryOrBucket: SettingType<string> = textual(
   "a directory, or s3://BUCKET/FOLDER",
   "DIR",
   (value) => {
+    // Another URL or a query would become the name of a folder, and its credentials would be logged with every backup.
+    if (/^(?!s3:)\w{2,}:\/\/|^s3:.*\?/s.test(value)) return undefined;
     if (!isS3(value) || value.includes("\0")) return parsePath(value);
     return parseS3Location(value) === undefined ? undefined : value;
   },

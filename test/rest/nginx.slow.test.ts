@@ -42,6 +42,11 @@ describe("the REST API behind deploy/nginx.conf", nginx, () => {
     assert.equal(await get(`/append/long/${"v".repeat(12_000)}`), '{"result":12000}');
   });
 
+  test("no log has the token of a request that is first tried at a member that is down", async () => {
+    for (let count = 0; count < 6; count++) assert.equal(await get("/exists/key"), '{"result":0}');
+    assert.doesNotMatch(proxy.recentOutput(), new RegExp(password));
+  });
+
   test("a subscriber gets each message at once", async () => {
     const events: unknown[] = [];
     const subscriber = redis.subscribe("news");

@@ -39,7 +39,7 @@ export class Nginx extends LoggedProcess {
       .replace("http://kvorum", `${scheme}://kvorum`);
     writeFileSync(
       join(folder.path, "nginx.conf"),
-      `daemon off; master_process off; pid nginx.pid; events {}
+      `daemon off; master_process off; pid nginx.pid; error_log stderr; events {}
       http {
         access_log off; ${paths.join(" ")} ${defaults}
         ${shipped}

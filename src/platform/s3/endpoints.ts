@@ -1,4 +1,5 @@
 import { KvorumError } from "../../base/errors.ts";
+import { withoutCredentials } from "../net/url-credentials.ts";
 
 /** The domains of the AWS partitions that do not use amazonaws.com, by the prefix of their regions. */
 const domains: readonly (readonly [prefix: string, domain: string])[] = [
@@ -67,6 +68,6 @@ function configuredUrl(endpoint: string, service: string): URL {
   if (/^https?:/.test(endpoint) && URL.canParse(endpoint)) return new URL(endpoint.replace(/\/*$/, "/"));
   throw new KvorumError(
     "ERR",
-    `AWS_ENDPOINT_URL_${service} or AWS_ENDPOINT_URL: expected http://… or https://…, got ${endpoint}`,
+    `AWS_ENDPOINT_URL_${service} or AWS_ENDPOINT_URL: expected http://… or https://…, got ${withoutCredentials(endpoint)}`,
   );
 }

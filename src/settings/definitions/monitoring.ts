@@ -99,7 +99,7 @@ export class MonitoringSettings {
   };
   readonly otlpEndpoint: Definition<string> = {
     name: "otlp-endpoint",
-    type: types.text(/^(?:https?:\/\/\S{1,500})?$/, "a URL, such as http://127.0.0.1:4318"),
+    type: types.httpUrl,
     default: "",
     scope: "start",
     placeholder: "URL",

@@ -1,4 +1,5 @@
 import { systemFiles } from "../../platform/disk/files.ts";
+import { quoted } from "../config-error.ts";
 import { type GivenValues, type Origin, ranks } from "../given-values.ts";
 
 /** An option of Redis or etcd: a line of a redis.conf, a key of etcd's YAML, a flag or an ETCD_… variable. */
@@ -107,7 +108,7 @@ export class Translation {
     if (/^(?:yes|true|1)$/i.test(option.value)) return { ...option, value: "yes" };
     if (/^(?:no|false|0)$/i.test(option.value)) return { ...option, value: "no" };
     const expected = option.dialect === "redis" ? "yes or no" : "true or false";
-    this.reject(option, `expected ${expected}, got ${JSON.stringify(option.value)}`);
+    this.reject(option, `expected ${expected}, got ${quoted(option.value)}`);
     return undefined;
   }
 

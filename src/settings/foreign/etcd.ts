@@ -1,5 +1,6 @@
 import { type Address, formatAddress, isLoopback, parseAddress, widestAddress } from "../../base/address.ts";
 import { limits } from "../../base/limits.ts";
+import { quoted } from "../config-error.ts";
 import { durationWarnings, parseDuration } from "../durations.ts";
 import type { GivenValues } from "../given-values.ts";
 import { formatListenAddress } from "../listen-addresses.ts";
@@ -138,7 +139,7 @@ function parseUrls(t: Translation, option: Option, urls: readonly string[]): Add
   if (addresses.every((address) => address !== undefined)) return addresses;
   t.reject(
     option,
-    `expected URLs such as http://10.0.0.1:2379, got ${JSON.stringify(option.value)}; or use --${etcdCounterparts.get(option.name)}`,
+    `expected URLs such as http://10.0.0.1:2379, got ${quoted(option.value)}; or use --${etcdCounterparts.get(option.name)}`,
   );
   return undefined;
 }
