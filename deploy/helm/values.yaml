@@ -41,8 +41,8 @@ tls:
   # The name of a Secret with the keys `tls.crt`, `tls.key` and `ca.crt`, as cert-manager creates it. Empty disables TLS.
   # The certificate must name the service, RELEASE.NAMESPACE.svc, and the members, *.RELEASE-members.NAMESPACE.svc.
   secret: ""
-  # The settings tls-plain, tls-auth-clients and tls-cluster (docs/operations/tls.md).
-  plain: local
+  # The settings tls-plain, tls-auth-clients and tls-cluster (docs/operations/tls.md). Empty selects the default.
+  plain: ""
   authClients: "no"
   cluster: "yes"
 

@@ -12,6 +12,10 @@ export interface Address {
 export interface ListenAddress extends Address {
   /** Whether this address accepts connections without TLS, regardless of `tls-plain`. */
   readonly allowsPlain?: true;
+  /** Whether the address is skipped if the machine does not have it. */
+  readonly isOptional?: boolean;
+  /** Whether the IPv6 wildcard address excludes IPv4 connections. */
+  readonly isIpv6Only?: boolean;
   /** The further addresses, if any. */
   readonly others?: readonly Omit<ListenAddress, "others">[];
 }

@@ -2,7 +2,7 @@ import { type Address, isWildcardHost } from "../base/address.ts";
 import { noEviction } from "../engine/state/eviction/policy.ts";
 import { formerPeerPortFor, peerPortFor } from "../peers/member-metadata.ts";
 import { isS3, s3AccessOf } from "../platform/s3/location.ts";
-import { type ConfigInput, readSettings } from "../settings/read-settings.ts";
+import { type ConfigInput, readSettings, type StartupValues } from "../settings/read-settings.ts";
 import { formatValue, type SettingValues, settings } from "../settings/table.ts";
 import { parseNodeList } from "../settings/types.ts";
 import { refusalsOf } from "./config-checks.ts";
@@ -74,7 +74,7 @@ function toConfig(
       containerBytes: values.containerBytes,
     },
     ...(values.shards > 0 && { sharding: { shards: values.shards, portStep: values.shardPortStep } }),
-    tls: tlsOf(values),
+    tls: tlsOf(values, sources),
     writeQuorum: values.writeQuorum,
     writeTimeoutMs: values.writeTimeoutMs,
     electionTimeoutMs: values.electionTimeoutMs,
@@ -115,15 +115,16 @@ export function advertisedClientOf({ announce, host, sources }: NodeConfig, port
 }
 
 /**
- * Returns the address to advertise for a service. If it listens on all interfaces, the default is the host of
- * `announce`.
+ * Returns the address to advertise for a service. If it listens on all interfaces or on those of `bind`, the default is
+ * the host of `announce`.
  */
-function announcedOf(values: SettingValues, service: "etcd" | "http" | "sentinel"): Address | undefined {
+function announcedOf(values: StartupValues, service: "etcd" | "http" | "sentinel"): Address | undefined {
   const { announce } = values;
   const [listen, given] = [values[`${service}Listen`], values[`${service}Announce`]];
   if (given !== "") return given;
-  if (announce === "" || listen === "" || listen.port === 0 || !isWildcardHost(listen.host)) return undefined;
-  return { host: announce.host, port: listen.port };
+  if (announce === "" || listen === "" || listen.port === 0) return undefined;
+  const sharesHost = isWildcardHost(listen.host) || values.boundPorts?.includes(`${service}-listen`);
+  return sharesHost ? { host: announce.host, port: listen.port } : undefined;
 }
 
 function peerFilesOf(values: SettingValues): TlsConfig["peerFiles"] {
@@ -131,7 +132,7 @@ function peerFilesOf(values: SettingValues): TlsConfig["peerFiles"] {
   return cert || key || ca ? { cert, key, ca } : undefined;
 }
 
-function tlsOf(values: SettingValues): TlsConfig | undefined {
+function tlsOf(values: SettingValues, sources: NodeConfig["sources"]): TlsConfig | undefined {
   if (values.tlsCertFile === "") return undefined;
   const [cert, key, ca] = [values.tlsCertFile, values.tlsKeyFile, values.tlsCaCertFile];
   const peerFiles = peerFilesOf(values);
@@ -139,7 +140,7 @@ function tlsOf(values: SettingValues): TlsConfig | undefined {
     files: { cert, key, ca, ...(values.tlsKeyFilePass !== "" && { passphrase: values.tlsKeyFilePass }) },
     ...(peerFiles && { peerFiles }),
     clients: values.tlsAuthClients,
-    plain: values.tlsPlain,
+    plain: sources["tls-plain"] === "default" ? undefined : values.tlsPlain,
     cluster: values.tlsCluster,
     memberNames: values.tlsMemberNames
       .split(",")

@@ -84,7 +84,7 @@ export function serverSettingsOf({ server, loglevel, fsync, insecure, tls }: Nod
     tlsKeyFile: tls.files.key,
     tlsCaCertFile: tls.files.ca,
     tlsAuthClients: tls.clients,
-    tlsPlain: tls.plain,
+    tlsPlain: tls.plain ?? "local",
     tlsCluster: tls.cluster,
     tlsMemberNames: tls.memberNames.join(","),
   };

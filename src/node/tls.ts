@@ -1,4 +1,5 @@
 import { limits } from "../base/limits.ts";
+import { defaultUser } from "../engine/state/users/users.ts";
 import type { MemberTls } from "../peers/liveness/liveness-thread.ts";
 import type { PeerNetwork } from "../peers/network.ts";
 import type { Timer } from "../platform/clock.ts";
@@ -6,11 +7,17 @@ import type { Logger } from "../platform/logger.ts";
 import { type CertificateFiles, Certificates } from "../platform/net/certificates.ts";
 import { MemberDialer, type MemberTlsMode, memberVerification } from "../platform/net/member-dialer.ts";
 import { MemberNames } from "../platform/net/member-names.ts";
-import type { Net } from "../platform/net/net.ts";
-import type { OpeningStage, TlsInfo, TlsPortOptions } from "../platform/net/tls-port.ts";
+import type { Net, Stream, StreamHandler } from "../platform/net/net.ts";
+import {
+  isEncrypted,
+  type OpeningStage,
+  type TlsInfo,
+  type TlsPortOptions,
+} from "../platform/net/tls-port.ts";
 import type { Platform } from "../platform/platform.ts";
 import { systemProcess } from "../platform/process.ts";
 import { SummedLogger } from "../platform/summed-logger.ts";
+import type { AccessControl } from "../server/access/access-control.ts";
 import { ConnectionRoom } from "../server/access/connection-room.ts";
 import type { ServerSettings, Settings } from "../settings/settings.ts";
 import type { SettingValues } from "../settings/table.ts";
@@ -22,8 +29,8 @@ export interface TlsConfig {
   readonly peerFiles?: CertificateFiles;
   /** Whether clients must present a certificate. */
   readonly clients: TlsPortOptions["clients"];
-  /** Which clients may connect without TLS. */
-  readonly plain: TlsPortOptions["plain"];
+  /** Which clients may connect without TLS. Undefined means local ones, unless that lets them evade authentication. */
+  readonly plain: TlsPortOptions["plain"] | undefined;
   readonly cluster: MemberTlsMode;
   /**
    * Patterns for the names in members' certificates. If empty, the name in this node's own certificate is
@@ -126,17 +133,25 @@ export class NodeTls {
   readonly #logger: Logger;
   /** The settings that the client ports consult for each new connection. */
   #settings: Pick<SettingValues, "tlsAuthClients" | "loginMsMax" | "maxclientsPerAddress">;
+  /** Undefined until `follow` is called. */
+  #access: AccessControl | undefined;
+  /** Caches the search for a user without a password, because it is needed for each request without TLS. */
+  #checked: { readonly users: AccessControl["users"]; readonly hasNopass: boolean } | undefined;
   /** Limits unfinished handshakes while memory is short. Undefined until `follow` is called. */
   #rooms: Record<OpeningStage, ConnectionRoom> | undefined;
   /** Members reconnect every second, so repeated rejections are summarized. */
   readonly #rejections: SummedLogger;
 
-  /** Throws KvorumError if the certificate cannot be used. */
+  /**
+   * With `certifiesPeers`, the peer port requires a member's certificate whatever `tls-cluster` says. Throws KvorumError
+   * if the certificate cannot be used.
+   */
   constructor(
     config: TlsConfig,
     { loginMsMax, maxclientsPerAddress }: Pick<ServerSettings, "loginMsMax" | "maxclientsPerAddress">,
     { net, dialer, clock }: Platform,
     logger: Logger,
+    certifiesPeers: boolean = false,
   ) {
     const { files, clients, plain, cluster, memberNames } = config;
     const certificates = new Certificates(files);
@@ -156,7 +171,8 @@ export class NodeTls {
     const current = () => this.#settings;
     this.net = withTls(net, {
       ...this.info,
-      plain,
+      plain: plain ?? "local",
+      ...(plain === undefined && { distrustsLocal: () => this.#reliesOnCertificates }),
       get clients() {
         return current().tlsAuthClients;
       },
@@ -184,10 +200,10 @@ export class NodeTls {
       certificates: peerCertificates,
       clients: "yes",
       get isDisabled() {
-        return memberDialer.mode === "no";
+        return memberDialer.mode === "no" && !certifiesPeers;
       },
       get plain() {
-        return memberDialer.mode === "yes" ? "no" : "yes";
+        return memberDialer.mode === "yes" || certifiesPeers ? "no" : "yes";
       },
       handshakeMsMax,
       openingPerHostMax: 0,
@@ -199,11 +215,29 @@ export class NodeTls {
     });
   }
 
+  /** Whether certificates are required, and a client could act as some user without a password. */
+  get #reliesOnCertificates(): boolean {
+    if (this.#settings.tlsAuthClients !== "yes") return false;
+    if (!this.#access?.needsPassword) return true;
+    const { users } = this.#access;
+    if (users !== this.#checked?.users) {
+      // The rules of "default" show `nopass` while its password is that of `requirepass`.
+      const others = [...users.values()].filter(({ name }) => name !== defaultUser);
+      this.#checked = { users, hasNopass: others.some(({ rules }) => rules.isOn && rules.needsNoPassword) };
+    }
+    return this.#checked.hasNopass;
+  }
+
   /**
    * Applies TLS settings changed with CONFIG SET to new connections. A change of `tls-cluster` also replaces the
    * connections of `network`, because they would otherwise stay unencrypted indefinitely.
    */
-  follow(settings: Settings, network: Pick<PeerNetwork, "reconnect"> | undefined): void {
+  follow(
+    settings: Settings,
+    network: Pick<PeerNetwork, "reconnect"> | undefined,
+    access?: AccessControl,
+  ): void {
+    this.#access = access;
     this.#settings = settings;
     const newRoom = (): ConnectionRoom => new ConnectionRoom({ settings, parts: { process: systemProcess } });
     this.#rooms = { accepted: newRoom(), handshake: newRoom() };
@@ -248,6 +282,11 @@ function withTls(net: Net, tls: TlsPortOptions): Net {
     listen: (options) =>
       net.listen({
         ...options,
+        accept(stream) {
+          const handler = options.accept(stream);
+          const isExempt = tls.clients !== "yes" || options.allowsPlain || isEncrypted(stream);
+          return tls.distrustsLocal && !isExempt ? closingIf(tls.distrustsLocal, stream, handler) : handler;
+        },
         // Inherit from `tls` instead of copying it, so that its getters keep returning the current settings.
         tls: Object.assign(Object.create(tls) as TlsPortOptions, {
           protocols: options.protocols,
@@ -256,5 +295,22 @@ function withTls(net: Net, tls: TlsPortOptions): Net {
           ...(options.allowsPlain && { plain: "yes" as const }),
         }),
       }),
+  };
+}
+
+/** Closes a connection without TLS at its next request once the password that it would have needed is gone. */
+function closingIf(isDistrusted: () => boolean, stream: Stream, handler: StreamHandler): StreamHandler {
+  return {
+    received(buffer, length) {
+      if (!isDistrusted()) return handler.received(buffer, length);
+      stream.destroy();
+      return false;
+    },
+    drained: () => handler.drained(),
+    ended: () => handler.ended(),
+    closed: (error) => handler.closed(error),
+    get idleness() {
+      return handler.idleness;
+    },
   };
 }

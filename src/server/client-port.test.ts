@@ -114,6 +114,14 @@ test("bind accepts a public address only if clients have to authenticate", async
   assert.equal(await withPlaintext.set("bind", "*"), refusal);
 });
 
+test("bind cannot leave a port without an address of its own open to other machines", async () => {
+  const listen = { host: "10.0.0.1", port: 6379 };
+  await using node = await startSimulated({ insecure: true, listen, boundPorts: ["peer-listen"] });
+  for (const bind of ["127.0.0.1", "10.0.0.2", "127.0.0.1 ::*"])
+    assert.match(String(await node.set("bind", bind)), /peer-listen would stay open/);
+  for (const bind of ["10.0.0.1 127.0.0.1", "*"]) assert.equal(await node.set("bind", bind), "OK");
+});
+
 test("bind moves between overlapping addresses, and skips only optional ones", async () => {
   await using node = await startSimulated({ insecure: true });
   assert.equal(await node.set("bind", "*"), "OK");

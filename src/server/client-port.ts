@@ -1,8 +1,8 @@
 import type { Address } from "../base/address.ts";
 import { KvorumError } from "../base/errors.ts";
-import { ListenerSet, type ServiceOptions } from "../platform/net/listener-set.ts";
+import { ListenerSet, listenErrorCode, type ServiceOptions } from "../platform/net/listener-set.ts";
 import type { Net } from "../platform/net/net.ts";
-import { type BindAddress, bindAddressesOf } from "../settings/bind-addresses.ts";
+import { bindAddressesOf } from "../settings/bind-addresses.ts";
 
 /** The values of the settings `bind` and `port`. */
 export interface Binding {
@@ -62,7 +62,7 @@ export class ClientPort {
     const previous = this.binding;
     try {
       await this.#listenOn(next).catch(async (error: unknown) => {
-        if (next.port !== previous.port || codeOf(error) !== "EADDRINUSE") throw error;
+        if (next.port !== previous.port || listenErrorCode(error) !== "EADDRINUSE") throw error;
         // The conflict may be with this node: a wildcard address overlaps with all others on the same port.
         await this.#listeners.close();
         await this.#listenOn(next);
@@ -76,39 +76,17 @@ export class ClientPort {
 
   async #listenOn(binding: Binding): Promise<void> {
     const { bind, port } = binding;
-    const addresses = bindAddressesOf(bind);
     const hosts: string[] = [];
-    for (const address of addresses)
-      if (await this.#ensureListener(address, port, addresses.length > 1)) hosts.push(address.host);
+    for (const address of bindAddressesOf(bind))
+      if ((await this.#listeners.addIfPresent({ ...address, port, flag: "bind" })) !== undefined)
+        hosts.push(address.host);
     if (hosts.length === 0) throw new KvorumError("ERR", "none of them is an address of this machine");
     await this.#listeners.close(addressesOf(binding));
     this.binding = binding;
     this.host = hosts[0]!;
   }
-
-  /** Opens a listener unless it is open. Returns false for an optional address that this machine does not have. */
-  async #ensureListener(
-    { host, isOptional }: BindAddress,
-    port: number,
-    isIpv6Only: boolean,
-  ): Promise<boolean> {
-    try {
-      await this.#listeners.add({ host, port, isIpv6Only, flag: "bind" });
-      return true;
-    } catch (error) {
-      if (isOptional && absentAddressCodes.includes(codeOf(error))) return false;
-      throw error;
-    }
-  }
 }
 
 function addressesOf({ bind, port }: Binding): Address[] {
   return bindAddressesOf(bind).map(({ host }) => ({ host, port }));
-}
-
-/** The errors of an address or a protocol that this machine does not have. */
-const absentAddressCodes: readonly string[] = ["EADDRNOTAVAIL", "EAFNOSUPPORT", "EPROTONOSUPPORT"];
-
-function codeOf(error: unknown): string {
-  return (error as { cause?: { code?: string } }).cause?.code ?? "";
 }

@@ -1,12 +1,8 @@
-import { formatAddress, parseAddress } from "../base/address.ts";
+import { formatAddress, isWildcardHost, type ListenAddress, parseAddress } from "../base/address.ts";
 import { Invalid, type SettingType } from "./definition.ts";
 
 /** One address in the setting `bind`. */
-export interface BindAddress {
-  readonly host: string;
-  /** Whether the address is skipped if the machine does not have it. */
-  readonly isOptional: boolean;
-}
+type BindAddress = Required<Pick<ListenAddress, "host" | "isOptional" | "isIpv6Only">>;
 
 /** The same limit as in Redis. */
 const addressesMax = 16;
@@ -20,11 +16,21 @@ const wildcards: ReadonlyMap<string, string> = new Map([
  * and all IPv6 addresses, and the prefix `-` makes an address optional.
  */
 export function bindAddressesOf(text: string): BindAddress[] {
-  return (text.match(/\S+/g) ?? []).map((word) => {
+  return (text.match(/\S+/g) ?? []).map((word, _, words) => {
     const isOptional = word.startsWith("-");
     const name = isOptional ? word.slice(1) : word;
-    return { host: wildcards.get(name) ?? name, isOptional };
+    return { host: wildcards.get(name) ?? name, isOptional, isIpv6Only: words.length > 1 };
   });
+}
+
+/** Whether a port that listens on the addresses of `bind` accepts connections to `host`. */
+export function bindCovers(bind: string, host: string): boolean {
+  const isIpv6 = host.includes(":");
+  return bindAddressesOf(bind).some(
+    (own) =>
+      own.host === host ||
+      (isWildcardHost(own.host) && (own.host.includes(":") ? isIpv6 || !own.isIpv6Only : !isIpv6)),
+  );
 }
 
 export const bindAddresses: SettingType<string> = {

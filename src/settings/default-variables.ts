@@ -1,5 +1,6 @@
-import { formatAddress, isWildcardHost } from "../base/address.ts";
+import { formatAddress, isWildcardHost, type ListenAddress } from "../base/address.ts";
 import { hasIpv6Loopback } from "../platform/net/ipv6.ts";
+import { bindAddressesOf, bindCovers } from "./bind-addresses.ts";
 import { hasNodeData } from "./foreign/directive.ts";
 import { type GivenValues, ranks } from "./given-values.ts";
 import { type SettingValues, settings } from "./table.ts";
@@ -66,4 +67,31 @@ export function completeDefaultAddresses(values: SettingValues, given: GivenValu
     formatAddress(values.announce),
     "the host of the peer URL",
   );
+}
+
+/**
+ * Moves the ports whose default is a wildcard address to the addresses of `bind`, which are those of the client port.
+ * Returns the names of all listen settings whose address derives from `bind`.
+ */
+export function bindDefaultAddresses(values: SettingValues, given: GivenValues): string[] {
+  const { bind, listen } = values;
+  const cause = given.get("listen");
+  const hasPeerPort = values.shards > 0 || !given.isOn("memory", "cache");
+  const bound = hasPeerPort && values.peerListen === "" ? ["peer-listen"] : [];
+  for (const { name, key, perMember } of settings) {
+    const [entry, address] = [given.get(name), values[key] as ListenAddress];
+    if (perMember !== "listen" || name === "listen" || entry?.rank !== ranks.implied) continue;
+    if (!address || !isWildcardHost(address.host)) continue;
+    bound.push(name);
+    if (cause === undefined || cause.rank === ranks.implied) continue;
+    const all = bindAddressesOf(bind).map((each) => ({ ...each, port: address.port }));
+    const main = all.find(({ host }) => host === listen.host);
+    const others: ListenAddress[] = all.filter((each) => each !== main);
+    // The health check of a container connects to 127.0.0.1. Whoever can do that also reaches the other addresses.
+    if (name === "http-listen" && !bindCovers(bind, "127.0.0.1") && !bindCovers(bind, "localhost"))
+      others.push({ host: "127.0.0.1", port: address.port });
+    Object.assign(values, { [key]: { ...main, others } });
+    given.set(name, { ...entry, source: `${entry.source}, ${cause.source}` });
+  }
+  return bound;
 }

@@ -3,7 +3,7 @@ import { type ConfiguredUser, loadAclFile, readUserLines } from "./acl-file.ts";
 import { ConfigError, quoted } from "./config-error.ts";
 import {
   applyDefaultVariables,
- 
+  bindDefaultAddresses,
   completeDefaultAddresses,
 } from "./default-variables.ts";
 import { Invalid } from "./definition.ts";
@@ -34,6 +34,7 @@ export interface ConfigInput {
 /** The values of all settings, and the users of the ACL file or of the `user` lines if there are any. */
 export type StartupValues = SettingValues & {
   users?: readonly ConfiguredUser[];
+  boundPorts?: readonly string[];
   hasConfigFile?: boolean;
   configFile?: string | undefined;
 };
@@ -88,6 +89,7 @@ export function readSettings(input: ConfigInput): StartupSettings {
   if (given.problems.length > 0) throw new ConfigError(given.problems);
   applyListenDirectives(redis, values, given);
   if (etcd.length > 0) completeDefaultAddresses(values, given);
+  values.boundPorts = bindDefaultAddresses(values, given);
   const variables = settings.flatMap(({ variable }) => variablesOf(variable));
   // If clients can authenticate, this variable is meant for them, and is not a mistake for KVORUM_REQUIREPASS.
   if (values.requirepass !== "" || values.users !== undefined)

@@ -33,6 +33,8 @@ export type ServerSettings = Partial<SettingValues> &
   > & {
     /** Whether a `maxmemoryBytes` of 0 is the default, which a container's memory limit replaces. */
     readonly allowsDefaultMaxmemory?: boolean;
+    /** The names of the listen settings that have no address of their own, and have taken that of `bind` at startup. */
+    readonly boundPorts?: readonly string[];
     readonly hasConfigFile?: boolean;
     /** The absolute path of the configuration file, for INFO. */
     readonly configFile?: string | undefined;

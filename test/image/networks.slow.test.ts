@@ -168,6 +168,25 @@ describe("the image's ports", needs, () => {
     );
   });
 
+  test("listen only on the addresses of bind, apart from the health check, and CONFIG SET cannot leave them behind", async () => {
+    await using machine = new Machine("ip address add 192.0.2.1 dev lo && ip address add 192.0.2.2 dev lo");
+    const file = join(machine.folder.path, "redis.conf");
+    writeFileSync(file, "bind 192.0.2.1 127.0.0.2 -192.0.2.3\n");
+    await machine.start({ KVORUM_CONFIG: file });
+    for (const [host, ports] of Object.entries({
+      "192.0.2.1": mainPorts,
+      "127.0.0.2": mainPorts,
+      "192.0.2.2": [],
+      "127.0.0.1": [8379],
+    }))
+      assert.deepEqual(await machine.openPorts(host, mainPorts), ports, host);
+    await machine.run(/^HEALTHCHECK .* CMD (.*)/m.exec(dockerfile)![1]!);
+    const bind = (to: string): Promise<string> =>
+      machine.run(`redis-cli -h 192.0.2.1 config set bind '${to}'`);
+    assert.match(await bind("127.0.0.1"), /peer-listen, etcd-listen, http-listen would stay open/);
+    assert.equal(await bind("*"), "OK");
+  });
+
   test("are disabled by an empty variable, except those for clients and members", async () => {
     await using machine = new Machine("ip address add 192.0.2.1 dev lo");
     const names = ["LISTEN", "PEER_LISTEN", "ETCD_LISTEN", "HTTP_LISTEN", "CONFIG", "ID"];

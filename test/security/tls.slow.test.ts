@@ -108,6 +108,55 @@ test("clients without TLS or without a certificate are refused if it is required
   assert.equal(node.lastWords(), "");
 });
 
+/** Returns the reply to PING without TLS on a new connection. */
+async function plainPing(port: number): Promise<string> {
+  using client = await RawClient.connect(port);
+  return String(await client.call("PING"));
+}
+
+test("if certificates are the only authentication, no port serves local clients without one", async () => {
+  using temporary = new TemporaryFolder();
+  const made = await makeCertificates(join(temporary.path, "made"));
+  const ports: Record<string, number> = {};
+  for (const name of ["peer", "etcd", "sentinel", "rest", "http", "metrics"])
+    ports[name] = await reservePort();
+  const listens = Object.entries(ports).map(([name, port]) => `--${name}-listen=127.0.0.1:${port}`);
+  const certified = settings(made, "--tls-auth-clients", "yes");
+  await using node = await SpawnedNode.startIn(join(temporary.path, "data"), ...certified, ...listens);
+  for (const [name, port] of Object.entries({ ...ports, client: node.port })) {
+    const client = await RawClient.connect(port);
+    client.send("PING\r\n");
+    assert.match((await client.rest()).text, /only connections with TLS/, name);
+  }
+  assert.equal((await fetch(`http://127.0.0.1:${ports.http}/healthz`)).status, 200);
+  await using explicit = await SpawnedNode.start(...certified, "--tls-plain", "local");
+  assert.equal(await plainPing(explicit.port), "PONG");
+});
+
+test("local clients need no certificate only while every user needs a password", async () => {
+  using temporary = new TemporaryFolder();
+  const made = await makeCertificates(join(temporary.path, "made"));
+  await using node = await SpawnedNode.start(...settings(made));
+  const tls = { ca: read(made, "ca.crt"), cert: read(made, "client.crt"), key: read(made, "client.key") };
+  await using admin = new KvClient({ addresses: `127.0.0.1:${node.port}`, tls });
+  const [refused, admitted] = [/only connections with TLS/, /NOAUTH/];
+  for (const [command, expected] of [
+    ["CONFIG SET tls-auth-clients yes", refused],
+    ["CONFIG SET requirepass secret", admitted],
+    ["ACL SETUSER app on nopass", refused],
+    ["ACL SETUSER app off", admitted],
+  ] as const) {
+    await admin.call(...(command.split(" ") as [string]));
+    assert.match(await plainPing(node.port), expected, command);
+  }
+  const waiting = await RawClient.connect(node.port);
+  assert.match(String(await waiting.call("PING")), admitted);
+  await admin.call("CONFIG", "SET", "requirepass", "");
+  assert.match(await plainPing(node.port), refused);
+  waiting.send("PING\r\n");
+  assert.equal((await waiting.rest()).text, "");
+});
+
 test("with certificate-only login, the holder of a user's certificate never becomes the default user", async () => {
   using temporary = new TemporaryFolder();
   const made = await makeCertificates(join(temporary.path, "made"));

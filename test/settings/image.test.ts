@@ -72,3 +72,37 @@ test("a redis.conf without persistence does not hide the data in the volume", as
     { data: undefined, memory: true },
   );
 });
+
+test("the image's default ports listen on the addresses of the client port", async () => {
+  const at = (...hosts: string[]): Outcome["changed"] =>
+    Object.fromEntries(
+      Object.entries({ peer: 16379, etcd: 2379, http: 8379 }).map(([name, port]) => [
+        `${name}-listen`,
+        hosts.map((host) => `${host}:${port}`).join(),
+      ]),
+    );
+  await expect({ files: { main: "bind 127.0.0.1 -::1" } }, at("127.0.0.1", "[::1]"));
+  await expect({ foreign: "--bind 127.0.0.1 10.0.0.1" }, at("10.0.0.1", "127.0.0.1"));
+  await expect({ flags: { listen: "127.0.0.1:7000" } }, at("127.0.0.1"));
+  await expect({ environment: { KVORUM_LISTEN: "0.0.0.0:7000" } }, at("0.0.0.0"));
+  await expect({ files: { main: "port 7000" } }, at(any));
+  await expect(
+    { files: { main: "bind 10.0.0.1\npeer-listen 10.0.0.2:1\nrest-listen 8079" } },
+    {
+      "peer-listen": "10.0.0.2:1",
+      "rest-listen": "127.0.0.1:8079",
+      "etcd-listen": "10.0.0.1:2379",
+      "http-listen": "10.0.0.1:8379,127.0.0.1:8379",
+    },
+  );
+});
+
+test("a default port that follows the client port is advertised like it, and must be reachable for members", async () => {
+  const member = (listen: string): Promise<Outcome> =>
+    configure({
+      environment: image,
+      flags: { listen, announce: "a:6379", cluster: "n1=a:16379,n2=b:16379" },
+    });
+  assert.deepEqual((await member("10.0.0.1:6379")).config?.etcdAnnounce, { host: "a", port: 2379 });
+  assert.match((await member("127.0.0.1:6379")).errors, /cannot reach 127.0.0.1 at a; set peer-listen$/);
+});

@@ -34,14 +34,19 @@ test("with a password, the suggested commands ask for it and do not show it", ()
 
 test("if TLS is required, the suggested commands have its options", () => {
   const files = { "tls-cert-file": "/a.crt", "tls-key-file": "/a.key", "tls-ca-cert-file": "/ca.crt" };
-  const textOf = (plain: string): string =>
-    linesOf("127.0.0.1:6379", { ...files, "tls-auth-clients": "yes", "tls-plain": plain }).join("\n");
+  const textOf = (plain?: string): string =>
+    linesOf("127.0.0.1:6379", {
+      ...files,
+      "tls-auth-clients": "yes",
+      ...(plain && { "tls-plain": plain }),
+    }).join("\n");
   assert.match(
     textOf("no"),
     /redis-cli --tls --cacert \S*ca.crt'? --cert <client.crt> --key <client.key> set/,
   );
   assert.match(textOf("no"), /kvorum cli --tls --tls-ca \S*ca.crt'? --tls-cert <client.crt> --tls-key </);
   assert.doesNotMatch(textOf("no"), / nc /);
+  assert.equal(textOf(), textOf("no"));
   assert.doesNotMatch(textOf("local"), /--tls/);
 });
 

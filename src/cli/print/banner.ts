@@ -4,6 +4,7 @@ import { isLoopback, parseAddress } from "../../base/address.ts";
 import { version } from "../../base/version.ts";
 import type { NodeConfig } from "../../node/node-config.ts";
 import { LossyOutput } from "../../platform/lossy-output.ts";
+import { requiresPassword } from "../../settings/acl-file.ts";
 import { type OpenPort, portLines } from "../cluster/open-ports.ts";
 import { shellQuote } from "./shell-quote.ts";
 
@@ -47,9 +48,13 @@ export function printBanner(text: string, stopHint: string): void {
 }
 
 /** Returns the TLS options that each program needs to connect to `host`, or undefined if plaintext is allowed. */
-function tlsOptionsOf({ tls }: NodeConfig, host: string): Record<"redisCli" | "kvorum", string> | undefined {
+function tlsOptionsOf(
+  { tls, server }: NodeConfig,
+  host: string,
+): Record<"redisCli" | "kvorum", string> | undefined {
   if (tls === undefined || tls.files.key === "") return undefined;
-  if (tls.plain === "yes" || (tls.plain === "local" && isLoopback(host))) return undefined;
+  const plain = tls.plain ?? (tls.clients === "yes" && !requiresPassword(server) ? "no" : "local");
+  if (plain === "yes" || (plain === "local" && isLoopback(host))) return undefined;
   const format = (ca: string, cert: string, key: string): string =>
     " --tls" +
     (tls.files.ca === "" ? "" : ` ${ca} ${shellQuote(tls.files.ca)}`) +

@@ -252,7 +252,7 @@ export interface NodeSettings {
   readonly tlsAuthClientsUser?: OptionValue<"tlsAuthClientsUser">;
   /**
    * `tls-plain MODE`: which clients may connect without TLS when a certificate is set: yes (all), local (on
-   * this machine) or no
+   * this machine) or no; the default acts as no while certificates are a user's only authentication
    */
   readonly tlsPlain?: OptionValue<"tlsPlain">;
   /**

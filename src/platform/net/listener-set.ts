@@ -24,6 +24,16 @@ export class ListenerSet {
     return listener.port;
   }
 
+  /** Like `add`, but resolves with undefined for an optional address that this machine does not have. */
+  async addIfPresent(address: ListenAddress & Partial<ServiceOptions>): Promise<number | undefined> {
+    try {
+      return await this.add(address);
+    } catch (error) {
+      if (address.isOptional && absentAddressCodes.includes(listenErrorCode(error))) return undefined;
+      throw error;
+    }
+  }
+
   /** Closes all listeners except those of `kept`. Existing connections stay open. */
   async close(kept: readonly Address[] = []): Promise<void> {
     const keys = kept.map(formatAddress);
@@ -49,12 +59,21 @@ export async function listenOnAll(
 ): Promise<Listener> {
   const hasPlainAddress = eachAddress(address).some(({ allowsPlain }) => allowsPlain);
   const listeners = new ListenerSet(net, { ...options, hasPlainAddress });
-  const ports: number[] = [];
+  const [main, ...others] = eachAddress(address);
   try {
-    for (const each of eachAddress(address)) ports.push(await listeners.add(each));
+    const port = await listeners.add(main!);
+    for (const other of others) await listeners.addIfPresent(other);
+    return { port, close: () => listeners.close(), drain: () => listeners.drain() };
   } catch (error) {
     await listeners.close();
     throw error;
   }
-  return { port: ports[0]!, close: () => listeners.close(), drain: () => listeners.drain() };
+}
+
+/** The errors of an address or a protocol that this machine does not have. */
+const absentAddressCodes: readonly string[] = ["EADDRNOTAVAIL", "EAFNOSUPPORT", "EPROTONOSUPPORT"];
+
+/** Returns the system's error code for a rejection of `Net.listen`, or "". */
+export function listenErrorCode(error: unknown): string {
+  return (error as { cause?: { code?: string } }).cause?.code ?? "";
 }

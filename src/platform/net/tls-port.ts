@@ -27,6 +27,8 @@ export interface TlsPortOptions {
   readonly clients: "no" | "optional" | "yes";
   /** Whether plaintext connections are allowed: from anywhere, only from loopback addresses, or never. */
   readonly plain: "yes" | "local" | "no";
+  /** Returns whether "local" currently means "no". */
+  readonly distrustsLocal?: () => boolean;
   /** Timeout for the first byte, and separately for the handshake. */
   readonly handshakeMsMax: number;
   /**
@@ -259,8 +261,8 @@ export class TlsPort {
   }
 
   #mayBePlain({ remoteAddress = "" }: Socket): boolean {
-    const { plain } = this.#terms;
-    return plain === "yes" || (plain === "local" && isLoopback(remoteAddress));
+    const { plain, distrustsLocal } = this.#terms;
+    return plain === "yes" || (plain === "local" && isLoopback(remoteAddress) && !distrustsLocal?.());
   }
 
   #handshakeDone(socket: TLSSocket, clients: TlsPortOptions["clients"]): void {

@@ -1,7 +1,7 @@
 import type { Address, ListenAddress } from "../../base/address.ts";
 import { nodeIdExpected, nodeIdPattern } from "../../base/node-id.ts";
 import type { Definition } from "../definition.ts";
-import { httpAddresses, peerAddresses } from "../listen-addresses.ts";
+import { formatListenAddress, httpAddresses, peerAddresses } from "../listen-addresses.ts";
 import * as types from "../types.ts";
 
 /** Settings for the node's ID and its listen and advertised addresses. */
@@ -101,7 +101,7 @@ export class NetworkSettings {
   };
   readonly httpListen: Definition<Address | ""> = {
     name: "http-listen",
-    type: types.optionalAddressOrPort,
+    type: { ...types.optionalAddressOrPort, format: (value) => value && formatListenAddress(value) },
     default: "",
     scope: "start",
     perMember: "listen",

@@ -71,7 +71,7 @@ export class SecuritySettings {
     type: types.oneOf(["yes", "local", "no"]),
     default: "local",
     scope: "start",
-    help: "which clients may connect without TLS when a certificate is set: yes (all), local (on this machine) or no",
+    help: "which clients may connect without TLS when a certificate is set: yes (all), local (on this machine) or no; the default acts as no while certificates are a user's only authentication",
   };
   readonly tlsCluster: Definition<"no" | "optional" | "yes"> = {
     name: "tls-cluster",

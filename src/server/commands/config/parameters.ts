@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
-import { isLoopback } from "../../../base/address.ts";
-import { bindAddressesOf } from "../../../settings/bind-addresses.ts";
+import { eachAddress, isLoopback, type ListenAddress } from "../../../base/address.ts";
+import { bindAddressesOf, bindCovers } from "../../../settings/bind-addresses.ts";
 import type { SettingChanges } from "../../../settings/settings.ts";
 import {
   allSettings,
@@ -86,14 +86,23 @@ export function rejectionOf(
 }
 
 /**
- * Returns the reason if `bind` in `changes` would expose the node without authentication. The new address is
- * opened before the other changes apply, so the protection must hold both before and after them.
+ * Returns the reason if `bind` in `changes` would leave a port exposed that it has to cover, or expose the node without
+ * authentication. The new address is opened before the other changes apply, so the protection must hold both before and after them.
  */
 export function bindRejectionOf(
   changes: SettingChanges,
   { settings: current, access }: ServerContext,
 ): string | undefined {
-  const exposed = bindAddressesOf(changes.bind ?? "").find(({ host }) => !isLoopback(host));
+  const { bind } = changes;
+  if (bind === undefined) return undefined;
+  const uncovered = (current.initial.boundPorts ?? []).filter((name) =>
+    eachAddress((current[parameterNamed(name)!.setting.key] || current.listen) as ListenAddress).some(
+      ({ host }) => !isLoopback(host) && !bindCovers(bind, host),
+    ),
+  );
+  if (uncovered.length > 0)
+    return `${uncovered.join(", ")} would stay open on the previous addresses; restart with the new bind, or with an address for each`;
+  const exposed = bindAddressesOf(bind).find(({ host }) => !isLoopback(host));
   const hasPassword = access.needsPassword && changes.requirepass !== "";
   const needsCertificate =
     current.tlsAuthClients === "yes" &&
