@@ -1,8 +1,8 @@
 import { oneShardSuffix, runsScript } from "../../engine/scripts/route.ts";
 import type { IndexLookup } from "../../engine/state/users/reached-keys.ts";
 import {
+  clientDenialOf,
   denialMessage,
-  denialOf,
   deniedObject,
   noUser,
   type User,
@@ -10,7 +10,7 @@ import {
 } from "../../engine/state/users/user.ts";
 import { UserRules } from "../../engine/state/users/user-rules.ts";
 import { defaultRules, defaultUser, roleMark } from "../../engine/state/users/users.ts";
-import { engineVersionMax, rulesAt } from "../../engine/version.ts";
+import { rulesAt } from "../../engine/version.ts";
 import { Arguments } from "../../protocol/arguments.ts";
 import { BulkList } from "../../protocol/bulk-list.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
@@ -240,7 +240,7 @@ export class AccessControl {
     // Check a link even if this shard has no users: it may act as a restricted user that has not been copied yet.
     if (this.#isOpen && !client.state.port.isPreauthenticated) return "";
     const user = users.get(client.state.user);
-    const denial = user === undefined ? noUser : denialOf(user, command, args, engineVersionMax, indexes);
+    const denial = user === undefined ? noUser : clientDenialOf(user, command, args, indexes);
     // Members check a script's commands and FT.DROPINDEX against the stored users.
     if (denial === undefined)
       return this.#unstored && !user!.isAll && needsUser(command) ? usersNotStored : "";

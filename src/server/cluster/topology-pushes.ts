@@ -8,7 +8,7 @@ const splitDelayMs = 500;
 const splitGroups = 7;
 
 /**
- * Tells the clients that have sent KVORUM STATUS NOTIFY when the members or slots of this shard change. Rebalances
+ * Tells the clients that have sent HELLO with TOPOLOGY, or KVORUM STATUS NOTIFY, when the members or slots of this shard change. Rebalances
  * can replace every member that a client knows between two of its periodic refreshes.
  */
 export class TopologyPushes {

@@ -1,10 +1,9 @@
 import { randomBytes } from "node:crypto";
 import { joinSelectors } from "../../engine/state/users/rule-checks.ts";
 import { hasSpace, type SelectorRules } from "../../engine/state/users/selector-rules.ts";
-import { denialOf } from "../../engine/state/users/user.ts";
+import { clientDenialOf } from "../../engine/state/users/user.ts";
 import { UserRules } from "../../engine/state/users/user-rules.ts";
 import { defaultRules, defaultUser } from "../../engine/state/users/users.ts";
-import { engineVersionMax } from "../../engine/version.ts";
 import { Arguments } from "../../protocol/arguments.ts";
 import { categories, categoriesOf } from "../../protocol/commands/categories.ts";
 import { decodeRenames, originalName } from "../../protocol/commands/renames.ts";
@@ -180,7 +179,7 @@ function dryRun({ out, server }: ClientContext, args: Arguments): void {
     out.error(`ERR wrong number of arguments for '${command.fullName}' command`);
     return;
   }
-  const denial = denialOf(user, command, tried, engineVersionMax, server.replica.store.indexes);
+  const denial = clientDenialOf(user, command, tried, server.replica.store.indexes);
   if (denial === undefined) out.ok();
   else if (denial.reason === "command")
     out.bulkText(`User ${user.name} has no permissions to run the '${command.fullName}' command`);

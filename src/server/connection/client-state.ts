@@ -72,8 +72,10 @@ export class ClientState {
   routing: Routing | undefined;
   /** Whether the client has sent CLIENT CAPA redirect. */
   followsRedirects = false;
-  /** Whether the client has sent KVORUM STATUS NOTIFY. */
+  /** Whether the client has asked for topology pushes. */
   followsTopology = false;
+  /** Whether a MULTI of this connection has succeeded. */
+  hasUsedMulti = false;
   noEvict = false;
   noTouch = false;
   /** Whether the client has sent MONITOR. */

@@ -45,6 +45,8 @@ export class Permissions {
   readonly isRoot: boolean;
   readonly #rules: SelectorRules;
   readonly #allowed: Uint8Array = new Uint8Array(commands.length);
+  /** The IDs of the commands to which a rule other than `+@all` or `-@all` applies. */
+  readonly #ruled: Set<number> = new Set();
   /** By command ID: the first arguments with which an otherwise denied command is allowed, as in SELECT 0. */
   readonly #firstArguments: Map<number, string[]> = new Map();
   readonly #keys: KeyPatterns;
@@ -85,8 +87,14 @@ export class Permissions {
   #change(command: Command, isAllowed: boolean): void {
     for (const { id } of [command, ...command.children]) {
       this.#allowed[id] = isAllowed ? 1 : 0;
+      this.#ruled.add(id);
       this.#firstArguments.delete(id);
     }
+  }
+
+  /** Whether a rule names the command or one of its categories. */
+  hasRuleFor({ id }: Command): boolean {
+    return this.#ruled.has(id);
   }
 
   /** Returns why a command is denied under this engine version, or undefined if it is allowed. */

@@ -63,6 +63,21 @@ export function denialOf(
   return nearest;
 }
 
+/**
+ * `denialOf` for a command that a client sends. CONSISTENCY only affects how the client's other commands are executed, so
+ * it is allowed unless a rule denies it. Scripts cannot call it, and their checks must keep their results.
+ */
+export function clientDenialOf(
+  user: User,
+  command: Command,
+  args: Arguments,
+  indexes?: IndexLookup,
+): Denial | undefined {
+  const denial = denialOf(user, command, args, engineVersionMax, indexes);
+  if (denial === undefined || !command.fullName.startsWith("consistency|")) return denial;
+  return user.permissions.some((one) => one.hasRuleFor(command)) ? denial : undefined;
+}
+
 const reasons: readonly Denial["reason"][] = ["command", "key", "channel"];
 /** The denial for a user that was deleted. */
 export const noUser: Denial = { reason: "command", at: 0 };

@@ -41,7 +41,7 @@ export const connectionDefinitions: readonly CommandDefinition[] = family("conne
     summary:
       "Selects the protocol version and describes the server; can also authenticate and name the connection",
     syntax: "[protover [AUTH username password] [SETNAME clientname]]",
-    secret: { from: 1, credentials: { auth: 2 }, options: { 2: 0, 3: 0, setname: 1 } },
+    secret: { from: 1, credentials: { auth: 2 }, options: { 2: 0, 3: 0, setname: 1, topology: 0 } },
   },
   {
     ...beforeAuth,

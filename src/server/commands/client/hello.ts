@@ -3,6 +3,7 @@ import { redisVersionAt } from "../../../engine/version.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import { isLedBySelf, redisTopologyOf } from "../../cluster/topology.ts";
 import type { ClientContext, LocalHandler, ServerContext } from "../../context.ts";
+import { writeTopology } from "../cluster/status.ts";
 import { modulesAt, writeModules } from "../info/modules.ts";
 import { errorOf, syntaxError } from "../parsing.ts";
 import { nameProblem } from "./names.ts";
@@ -22,6 +23,8 @@ export interface LoginDialect {
   readonly isOptional?: boolean;
   /** The fields of the HELLO reply that describe the server. */
   describe(server: ServerContext, state: ClientContext["state"]): Readonly<Record<string, string>>;
+  /** Writes the reply to `HELLO protover TOPOLOGY`, on a port that has this form. */
+  writeTopology?(client: ClientContext): void;
 }
 
 /** AUTH and HELLO: a client authenticates and selects its protocol. */
@@ -47,6 +50,7 @@ export const helloHandlers: Readonly<Record<string, LocalHandler>> = loginHandle
       ...slotsOf(server, state),
     };
   },
+  writeTopology,
 });
 
 const wrongPassword = "WRONGPASS invalid username-password pair or user is disabled.";
@@ -118,7 +122,7 @@ function logIn(
   return typeof result === "boolean" ? applyResult(result) : result.then(applyResult);
 }
 
-/** HELLO [protover [AUTH username password] [SETNAME name]] */
+/** HELLO [protover [AUTH username password] [SETNAME name]], and HELLO protover TOPOLOGY */
 function hello(client: ClientContext, args: Arguments, dialect: LoginDialect): void {
   const { out, server, state } = client;
   let { protocol } = out;
@@ -130,14 +134,16 @@ function hello(client: ClientContext, args: Arguments, dialect: LoginDialect): v
     }
     protocol = wanted;
   }
-  answer(client, applyOptions(client, args, dialect), (problem) => {
+  const writeOther = args.count === 3 && args.is(2, "topology") ? dialect.writeTopology : undefined;
+  answer(client, writeOther ? "" : applyOptions(client, args, dialect), (problem) => {
     if (problem !== "") out.error(problem);
     else if (mustLogIn(client, dialect)) out.error(dialect.notAuthenticated);
     else {
       out.protocol = protocol;
       // RESP2 has no push messages.
       if (protocol === 2) state.endKeyWatches();
-      writeHelloReply(client, dialect.describe(server, client.state));
+      if (writeOther) writeOther(client);
+      else writeHelloReply(client, dialect.describe(server, client.state));
     }
   });
 }
