@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, afterEach, before, test } from "node:test";
+import { aclRuleFor } from "./client/snippets.ts";
 import { Cluster } from "./support/cluster.ts";
 import { Running } from "./support/command-line.ts";
 
@@ -34,9 +35,15 @@ const printed: Readonly<Record<string, readonly string[]>> = {
   "rate-limiter": ["alice: 5 of 12 pass", "bob: 3 of 3 pass", "alice may come again within a minute: true"],
 };
 
+/** The examples of the recipes, which run as a user with the recipe's ACL rule. */
+const recipes = ["configuration", "service-registry", "nightly-job", "leader-election"];
+
 let cluster: Cluster;
 before(async () => {
   cluster = await Cluster.start("n1", "n2", "n3");
+  const page = readFileSync(join(root, "docs/guides/recipes.md"), "utf8");
+  for (const name of recipes)
+    await cluster.call("n1", "ACL", "SETUSER", name, "on", ">secret", ...aclRuleFor(page, `/${name}.ts`)!);
 });
 after(() => cluster[Symbol.asyncDispose]());
 
@@ -53,7 +60,10 @@ function start(name: string, ...args: readonly string[]): Running {
 }
 
 function startWith(nodeOptions: readonly string[], name: string, ...args: readonly string[]): Running {
-  const environment = { KVORUM_CONNECT: ["n1", "n2", "n3"].map((id) => cluster.clientsOf(id)).join(",") };
+  const login = recipes.includes(name) ? `redis://${name}:secret@` : "";
+  const environment = {
+    KVORUM_CONNECT: ["n1", "n2", "n3"].map((id) => login + cluster.clientsOf(id)).join(","),
+  };
   const file = join(root, `dist/examples/${name}.js`);
   const example = new Running(process.execPath, [...nodeOptions, file, ...args], { environment });
   runs.push(example);

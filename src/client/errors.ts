@@ -75,14 +75,13 @@ export function answeredError({ code, message }: ReplyError, isInDoubt: boolean)
  */
 export function scriptError(reply: ReplyError, isInDoubt: boolean): KvClientError {
   const error = answeredError(reply, isInDoubt);
-  const isUnchanged =
-    /^ERR Error compiling script|^TOO_LARGE .* has changed nothing|^CROSSSLOT Keys in request/.test(
-      reply.message,
-    );
-  return error.applied !== "no" || isUnchanged
+  return error.applied !== "no" || scriptChangedNothing.test(reply.message)
     ? error
     : new KvClientError(error.code, error.message, "maybe");
 }
+
+const scriptChangedNothing =
+  /^ERR Error compiling script|^TOO_LARGE .* has changed nothing|^CROSSSLOT Keys in request|^NOPERM (?:User \S+ has no permissions to run the '(?:eval|evalsha|fcall)' command|No permissions to access a key)$/;
 
 /**
  * Converts a rejected connection to a `KvClientError`. `isInDoubt` means that an earlier attempt at the write
@@ -145,7 +144,8 @@ const reasons: Readonly<Record<string, string>> = {
  */
 export function isPermanentRefusal({ code, message }: ConnectionError): boolean {
   return (
-    code === "REFUSED" && !/^(?:LOADING|BUSY|CLUSTERDOWN|MASTERDOWN|ERR max number of clients)/.test(message)
+    code === "REFUSED" &&
+    !/^(?:LOADING|BUSY|CLUSTERDOWN|MASTERDOWN|TRYAGAIN|ERR max number of clients)/.test(message)
   );
 }
 

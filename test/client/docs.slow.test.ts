@@ -8,7 +8,7 @@ import { sameAs } from "../../src/client/options/other-clients.ts";
 import { Running } from "../support/command-line.ts";
 import { reservePort } from "../support/ports.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
-import { expectedOutput, snippetsOf } from "./snippets.ts";
+import { aclRuleFor, expectedOutput, snippetsOf } from "./snippets.ts";
 
 const root = join(import.meta.dirname, "../../..");
 const read = (path: string): string => readFileSync(join(root, path), "utf8");
@@ -29,6 +29,8 @@ test("every snippet of the manual runs unchanged, exits by itself, and prints wh
   const flags = ["--memory", "--sentinel-listen", `127.0.0.1:${sentinelPort}`];
   await using node = await SpawnedNode.startWith({ runMsMax: 0 }, ...flags);
   await using client = new KvClient(`127.0.0.1:${node.port}`);
+  await client.call("ACL", "SETUSER", "admin", "on", "nopass", "+@all", "~*");
+  await using admin = new KvClient(`redis://admin:any@127.0.0.1:${node.port}`);
   const redirection = new URL(import.meta.resolve("./redirect-ports.js"));
   redirection.search = `client=${node.port}&sentinel=${sentinelPort}`;
   let count = 0;
@@ -36,7 +38,18 @@ test("every snippet of the manual runs unchanged, exits by itself, and prints wh
     for (const { line, code } of snippetsOf(read(path)))
       await t.test(`${path}:${line}`, async () => {
         count++;
-        await client.call("FLUSHALL");
+        await admin.call("FLUSHALL");
+        const rule = aclRuleFor(read(path), code);
+        assert.ok(rule !== undefined || !path.endsWith("recipes.md"), "a recipe states its ACL rule");
+        await admin.call(
+          "ACL",
+          "SETUSER",
+          "default",
+          "reset",
+          "on",
+          "nopass",
+          ...(rule ?? ["+@all", "~*", "&*"]),
+        );
         // In the package's own directory, "kvorum" resolves through the exports of package.json.
         const args = ["--import", redirection.href, "--input-type=module", "--eval", code];
         const running = new Running(process.execPath, args, { directory: root, runMsMax: 60_000 });
@@ -47,6 +60,7 @@ test("every snippet of the manual runs unchanged, exits by itself, and prints wh
         }
         const ending = await running.ended;
         assert.deepEqual([ending.code, ending.stderr], [0, ""]);
+        assert.deepEqual(await admin.call("ACL", "LOG"), []);
         const [printed, expected] = [ending.stdout.trim().split("\n"), expectedOutput(code)];
         if (code.includes(": in any order")) for (const lines of [printed, expected]) lines.sort();
         if (expected.length > 0) assert.deepEqual(printed, expected);

@@ -7,12 +7,25 @@ import { Load } from "./load.ts";
 
 const ids = ["n1", "n2", "n3"];
 
-/** A cluster under load, with a client configured to survive the faults. */
+/** A cluster under load, with a restricted user's client that is given only the leader's address. */
 async function underLoad(work: (cluster: Cluster, load: Load) => Promise<void>): Promise<void> {
   await using cluster = await Cluster.start(...ids);
-  await cluster.call("n1", "SET", "k", "v");
+  await cluster.call(
+    "n1",
+    "ACL",
+    "SETUSER",
+    "app",
+    "on",
+    ">secret",
+    "+@read",
+    "+@write",
+    "~counter-*",
+    "~own-*",
+  );
   // The machine may be busy and nodes restart. The test only requires that nothing fails.
-  await using client = new KvClient({ addresses: ids.map((id) => cluster.clientsOf(id)), timeout: 60_000 });
+  await using client = new KvClient(`redis://app:secret@${cluster.clientsOf(await cluster.leader("n1"))}`, {
+    timeout: 60_000,
+  });
   const load = new Load(client, 24);
   try {
     await load.progresses(500);

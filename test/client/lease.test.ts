@@ -93,9 +93,9 @@ test("a borrowed connection is reused only if its state was not changed", async 
 test("only the borrower sends on a borrowed connection, and a pooled one is health-checked", async () => {
   const pings = new Map<net.Socket, number>();
   let lent: net.Socket | undefined;
-  await using server: BadServer = await BadServer.start(([word], socket) => {
+  await using server: BadServer = await BadServer.start(([word, version], socket) => {
     if (word === "KVORUM") return status("n1", 1, "n1", { n1: server.address });
-    if (word === "PING") pings.set(socket, (pings.get(socket) ?? 0) + 1);
+    if (word === "HELLO" && version === undefined) pings.set(socket, (pings.get(socket) ?? 0) + 1);
     if (word === "GET") lent = socket;
     return word === "HELLO" ? undefined : "+OK";
   });

@@ -1,7 +1,28 @@
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
+import { aclRuleFor } from "./snippets.ts";
+
+test("the recipe for locks from any Redis client works with its ACL rule", async () => {
+  const page = readFileSync(new URL("../../../docs/guides/recipes.md", import.meta.url), "utf8");
+  await using node = await LiveServer.start();
+  using client = await RawClient.connect(node.port);
+  await client.call(
+    "ACL",
+    "SETUSER",
+    "default",
+    "reset",
+    "on",
+    "nopass",
+    ...aclRuleFor(page, "> LOCK ACQUIRE")!,
+  );
+  const [grant, ...lines] = page.match(/(?<=^> ).*/gm)!;
+  const lease = String(await client.call(...grant!.split(" ")));
+  for (const line of lines)
+    assert.ok(Number(await client.call(...line.replace("41", lease).split(" "))) > 0, line);
+});
 
 test("LOCK requires permission for the queue's keys, and its help lists only what clients can send", async () => {
   await using node = await LiveServer.start();

@@ -22,12 +22,10 @@ function leader(...copies: readonly (MockReply | ((socket: net.Socket) => void))
   let sessions = 0;
   const left = [...copies];
   return (words, socket) => {
-    if (words[0] === "KVORUM") return status("n1", 1, "n1", { n1: "" });
+    if (words[2] === "TOPOLOGY") return status("n1", 1, "n1", { n1: "" });
     if (words[0] === "SESSION" && words[1] === "OPEN") return ++sessions;
     if (words[0] === "SESSION" && words[1] === "CLOSE") return 1;
     if (words[0] === "HELLO") return undefined;
-    // After a failed connection attempt, the client may probe the server on the connection of its writes.
-    if (words[0] === "PING") return "+PONG";
     const next = left.shift();
     if (typeof next !== "function") return next;
     next(socket);
@@ -284,22 +282,25 @@ test("writes to a server without session support use no session", async () => {
         : 1;
   await having(answer, async (client, server) => {
     assert.equal(await client.increment("n"), 1);
-    assert.deepEqual(server.commands.at(-1), ["INCR", "n"]);
+    assert.deepEqual(
+      server.commands.findLast(([name]) => name !== "KVORUM"),
+      ["INCR", "n"],
+    );
   });
 });
 
 test("an interrupted transaction is resent whole, with its sequence number", async () => {
   const exec = leader(cut, [1, "+OK"]);
   const answer: Answer = (words, socket) =>
-    words[0] === "MULTI"
+    words[0] === "MULTI" || words[0] === "DISCARD"
       ? "+OK"
       : words[0] === "INCR" || words[0] === "SET"
         ? "+QUEUED"
         : exec(words, socket);
   await having(answer, async (client, server) => {
     assert.deepEqual(await client.transaction().increment("n").set("a", 1).commit(), [1, true]);
-    const sent = server.commands.filter(([name]) => name !== "KVORUM").map((words) => words.join(" "));
-    const once = ["MULTI", "INCR n", "SET a 1", "SESSION ID 1 1 1 EXEC"];
+    const sent = server.commands.map((words) => words.join(" "));
+    const once = ["MULTI", "DISCARD", "MULTI", "INCR n", "SET a 1", "SESSION ID 1 1 1 EXEC"];
     assert.deepEqual(sent, ["SESSION OPEN 300000", ...once, ...once]);
   });
 });

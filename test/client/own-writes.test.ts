@@ -243,8 +243,8 @@ test("a revision reported while the continuity of revisions is in doubt still co
       awaited.push(wanted!);
       return !isNew ? 100 : wanted === "7" ? 7 : 5;
     }
-    // A client in doubt sends this first.
-    if (name === "EXISTS") return new Promise((resolve) => held.push(() => resolve(0)));
+    // A client in doubt sends this first, with a key that its user may read.
+    if (name === "EXISTS" && sub === "k") return new Promise((resolve) => held.push(() => resolve(0)));
     if (name === "GETREV") return ["value", 7];
     return name === "GET" ? "value" : (common(name, sub) ?? "+OK");
   };

@@ -175,11 +175,11 @@ test("maintenance continues where it has stopped, and repeats a rejected request
   await run.call("XREADGROUP GROUP other c COUNT 1 STREAMS jobs >");
   await run.call("XGROUP SETID jobs other $");
   const maintenance = new Maintenance(run.coordinator, memberOf(run));
-  Object.assign(run.faults, { INFO: [outage, denied], deleteFinished: [denied] });
+  Object.assign(run.faults, { HELLO: [outage, denied], deleteFinished: [denied] });
   for (const ms of [59_900, 150, 400, 150, 0]) {
     for (let i = 0; i < 2; i++) maintenance.afterPoll(true);
     await run.pass(ms);
   }
-  assert.deepEqual(run.timesOf("INFO"), [0, 59_900]);
+  assert.deepEqual(run.timesOf("HELLO"), [0, 59_900]);
   assert.deepEqual([run.timesOf("deleteFinished"), await run.jobs.size()], [[0, 60_050, 60_600, 60_600], 1]);
 });

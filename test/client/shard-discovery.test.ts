@@ -34,10 +34,18 @@ async function queriesOfSecond(hasPushes: boolean): Promise<string[]> {
   return second.commands.filter(([name]) => name === "KVORUM").map((words) => words.join(" "));
 }
 
-test("one command fetches the status of another shard and subscribes to its changes", async () => {
+test("a member of release 0.6.0 is asked for its status and its changes with one command", async () => {
   assert.deepEqual(new Set(await queriesOfSecond(true)), new Set(["KVORUM STATUS NOTIFY"]));
 });
 
 test("a member of release 0.2.0 is asked again without NOTIFY", async () => {
   assert.deepEqual(new Set(await queriesOfSecond(false)), new Set(["KVORUM STATUS NOTIFY", "KVORUM STATUS"]));
+});
+
+test("a scan is rejected if a member of release 0.6.0 covers only its shard and denies the map", async () => {
+  await using member = await BadServer.start(([name]) =>
+    name === "HELLO" ? new Map([["slots", "0-8191"]]) : "-NOPERM no permissions",
+  );
+  await using client = new KvClient(member.address);
+  await assert.rejects(client.scan().next(), { code: "NOPERM", message: /upgrade all members/ });
 });

@@ -21,6 +21,12 @@ export function snippetsOf(markdown: string): Snippet[] {
   });
 }
 
+/** Returns the arguments for ACL SETUSER of the rule that a page states in the section that contains `text`. */
+export function aclRuleFor(markdown: string, text: string): string[] | undefined {
+  const section = markdown.split(/^#+ /m).find((one) => one.includes(text));
+  return section?.match(/^ACL rule: `(.*)`$/m)?.[1]?.split(" ");
+}
+
 /** Returns the lines that a snippet prints, according to the comments after its console.log calls. */
 export function expectedOutput(code: string): string[] {
   return [...code.matchAll(/console\.log\(.*\/\/ (.*)/g)].flatMap((match) =>

@@ -310,7 +310,7 @@ for (const way of ["abort", "return"])
 test("a loop works without the permission for scripts, also after an interruption", async () => {
   await using run = await VirtualJobs.start("a");
   await run.call("ACL SETUSER default -@scripting");
-  Object.assign(run.faults, { XREADGROUP: [unreachable], release: [denied] });
+  Object.assign(run.faults, { XREADGROUP: [unreachable] });
   const { value } = await new Consumer(run.coordinator, "jobs", "g", {}).tasks().next();
   assert.deepEqual(value!.fields, { payload: '"a"' });
 });
@@ -338,7 +338,7 @@ test("an idle loop writes once in ten seconds, and receives returned entries wit
   const next = idle.next();
   await run.pass(11_500);
   const writes = run.requests.filter(([name]) => name !== "XPENDING").map(([name]) => name);
-  assert.deepEqual(writes, ["XGROUP", "XAUTOCLAIM", "XREADGROUP", "XREADGROUP"]);
+  assert.deepEqual(writes, ["findDenied", "XGROUP", "XAUTOCLAIM", "XREADGROUP", "XREADGROUP"]);
   await busy.return();
   assert.deepEqual([(await next).value!.fields, run.nowMs], [{ payload: '"b"' }, 12_000]);
   // The canceled read must not take an entry while the application is busy.

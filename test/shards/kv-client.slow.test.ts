@@ -38,7 +38,13 @@ async function scanned(keys: AsyncIterable<string>): Promise<string[]> {
 for (const redirect of ["forward", "moved"]) {
   test(`redirect ${redirect}: counters stay exact through splits and leader kills`, async () => {
     await using cluster = await ShardedCluster.start(3, { redirect });
-    await using client = clientOf(cluster, ["n1", "n2", "n3"], { refreshInterval: 300 });
+    await using admin = clientOf(cluster, ["n1"]);
+    await admin.call("ACL", "SETUSER", "app", "on", ">secret", "+@read", "+@write", "~many:*");
+    await using client = clientOf(cluster, ["n1"], {
+      refreshInterval: 300,
+      username: "app",
+      password: "secret",
+    });
     const counts = many.slice(0, 24).map(() => 0);
     let isRunning = true;
     const callers = Promise.all(
@@ -106,7 +112,7 @@ for (const redirect of ["forward", "moved"]) {
     await using stack = new Clients();
     const stale = await Promise.all(Array.from({ length: 6 }, async () => stack.add(await unaware(cluster))));
     await stale[0]!.setMany(many.map((key) => [key, key] as const));
-    await stale[0]!.call("ACL", "SETUSER", "app", "on", ">secret", "~*", "+@read", "+@write", "+session");
+    await stale[0]!.call("ACL", "SETUSER", "app", "on", ">secret", "~*", "+@read", "+@write");
     const login = { username: "app", password: "secret" };
     const restricted = stack.add(await unaware(cluster, login));
     assert.deepEqual(await scanned(restricted.scan({ count: 20 })), many);
@@ -118,14 +124,9 @@ for (const redirect of ["forward", "moved"]) {
       many.length,
     );
 
-    // A user who may not read the map gets all keys or an error.
+    // The map needs no permission.
     for (const one of [restricted, stack.add(clientOf(cluster, ["n1.1"], login))]) {
-      const denied = { code: "NOPERM", message: /\+kvorum\|status/, applied: "no" };
-      if (redirect === "forward") assert.deepEqual(await scanned(one.scan()), many);
-      else {
-        await assert.rejects(scanned(one.scan()), denied);
-        await assert.rejects(one.call("FLUSHALL"), denied);
-      }
+      assert.deepEqual(await scanned(one.scan()), many);
       assert.deepEqual(await one.getMany(many.slice(0, 9)), many.slice(0, 9));
     }
 

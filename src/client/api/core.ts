@@ -21,6 +21,7 @@ import type { OperationKind } from "../operations/definitions.ts";
 import { Dispatcher } from "../operations/dispatcher.ts";
 import { commandError, forCommand, transactionError } from "../operations/failed-call.ts";
 import { Operation, ownerOf, TransactionOperation } from "../operations/operation.ts";
+import { livenessQuery } from "../operations/pending-request.ts";
 import { type Opening, sessionTtlMs } from "../operations/session.ts";
 import { type KvClientStats, Telemetry } from "../operations/telemetry.ts";
 import { aborted, waitAwake, withTimeout } from "../operations/timeout.ts";
@@ -326,8 +327,8 @@ export class ClientCore implements Coordinator, Listening {
   }
 
   /**
-   * Throws if the node rejects this client. Also sends a PING, because a server without HELLO does not reject
-   * a client until its first command.
+   * Throws if the node rejects this client. Also sends a command, because a server without HELLO does not
+   * reject a client until then.
    */
   async #verifyAccess(node: ClientNode): Promise<void> {
     const lane = node.lane(asConfigured);
@@ -336,7 +337,7 @@ export class ClientCore implements Coordinator, Listening {
     if (error !== undefined && isPermanentRefusal(error)) throw refusedError(error, false);
     if (error !== undefined) throw this.#unreachableError(error);
     const reply = await this.#shards.home.cluster
-      .askAt(node, lane, (at) => ask(at, ["PING"]))
+      .askAt(node, lane, (at) => ask(at, lane.protocol === 2 ? ["PING"] : livenessQuery))
       .catch(rethrown);
     if (reply instanceof ReplyError && reply.code === "NOAUTH") throw answeredError(reply, false);
   }

@@ -12,7 +12,7 @@ import { asConfigured, type Consistency } from "../options/consistency.ts";
 import type { Settings } from "../options/options.ts";
 import { ClientNode, type NodeParts } from "./node.ts";
 import { isPaused } from "./pause-check.ts";
-import { lacksStatusCommand, noView, type Report, reportIn, Topology } from "./topology.ts";
+import { lacksStatusCommand, noView, type Report, reportIn, statusFrom, Topology } from "./topology.ts";
 
 /**
  * The interval of the maintenance tick, which retries failed nodes, looks for a missing leader and closes
@@ -38,8 +38,6 @@ const internalQueries: Consistency = { key: "questions", isStale: false, setup: 
 
 /** Receives every status report, including those from nodes that turn out to be in another shard. */
 export interface ReportSink {
-  /** Whether a node has offered topology pushes, so that the others probably accept KVORUM STATUS NOTIFY. */
-  hasPushes: boolean;
   reported(report: Report, from: string, receiver: ClientCluster): void;
   /** Called after a refresh that has found no reachable leader. */
   leaderless(): void;
@@ -130,9 +128,14 @@ export class ClientCluster {
   /**
    * The nodes that can receive operations. An address reported by a server is included only once it has responded,
    * because it may be unreachable behind NAT. A seed is assumed to be reachable if it leads, or until another node responds.
+   * Nodes with an open connection are preferred: any other may be starting, and then delays its logins.
    */
   get healthy(): readonly ClientNode[] {
-    this.#healthy ??= this.nodes.filter((node) => node.breaker.isClosed && this.#isReached(node));
+    if (this.#healthy === undefined) {
+      const usable = this.nodes.filter((node) => node.breaker.isClosed && this.#isReached(node));
+      const connected = usable.filter((node) => node.isConnected);
+      this.#healthy = connected.length > 0 ? connected : usable;
+    }
     return this.#healthy;
   }
 
@@ -167,7 +170,7 @@ export class ClientCluster {
   }
 
   /**
-   * Finds out which members are reachable by connecting to those that have never responded. Resolves when all
+   * Finds out which members are reachable by connecting to those that have no connection. Resolves when all
    * attempts have finished.
    */
   probeMembers(): Promise<unknown> {
@@ -183,7 +186,9 @@ export class ClientCluster {
 
   #probeMembers(): Promise<unknown> {
     const wanted = this.#settings.readFrom === "leader" ? [this.leader] : this.nodes;
-    const unknown = wanted.filter((node) => node !== undefined && !this.#isReached(node)) as ClientNode[];
+    const unknown = wanted.filter(
+      (node) => node !== undefined && !this.healthy.includes(node),
+    ) as ClientNode[];
     return Promise.all(unknown.map((node) => this.#probe(node)));
   }
 
@@ -264,7 +269,7 @@ export class ClientCluster {
     try {
       if ((await lane.open()) !== undefined) return false;
       const askedMs = clock.monotonicMs();
-      const reply = await this.askAt(node, lane, (at) => this.#statusAt(at));
+      const reply = await this.askAt(node, lane, (at) => statusFrom((words) => ask(at, words)));
       if (this.#isClosed) return false;
       node.answeredIn(clock.monotonicMs() - askedMs);
       const report = lacksStatusCommand(reply)
@@ -272,9 +277,6 @@ export class ClientCluster {
         : reportIn(reply);
       if (report === undefined || this.#isClosed) return false;
       if (report.plainPort !== undefined) return await this.#queryPlainPort(node, report.plainPort);
-      this.#sink.hasPushes ||= report.mayNotify === true;
-      // If this fails, the next refresh asks again.
-      if (report.mayNotify) ask(lane, ["KVORUM", "STATUS", "NOTIFY"]).catch(() => {});
       if ((report.shard ?? homeShard) === this.#shard) this.learn(report, node.name);
       this.#sink.reported(report, node.name, this);
       return true;
@@ -298,16 +300,6 @@ export class ClientCluster {
     );
     if (isPrompt || this.#isClosed) return reply;
     return Promise.any([reply, query(node.lane(internalQueries))]).catch(() => reply);
-  }
-
-  /** Fetches a node's status, and if possible subscribes to its topology pushes with the same command. */
-  async #statusAt(lane: Lane): Promise<Reply> {
-    if (this.#sink.hasPushes) {
-      const reply = await ask(lane, ["KVORUM", "STATUS", "NOTIFY"]);
-      if (!(reply instanceof ReplyError)) return reply;
-      this.#sink.hasPushes = false;
-    }
-    return ask(lane, ["KVORUM", "STATUS"]);
   }
 
   /** Replaces a seed that is a port for Redis Cluster clients, where commands such as SCAN cover only one shard. */
@@ -436,10 +428,11 @@ export class ClientCluster {
   /** Handles a closed connection, which is often the first sign of a failed node. */
   #lost(node: ClientNode, error: ConnectionError | undefined): void {
     this.#events.emit("disconnect", { address: node.name, error });
+    this.#healthy = undefined;
+    if (!node.isConnected) this.#probing = undefined;
     if (error === undefined || this.#isClosed) return;
     // Back off only after a timeout. A node that closed the connection may accept a new one immediately.
     if (error.code === "TIMEOUT") node.breaker.failed(this.#environment.clock.monotonicMs());
-    this.#healthy = undefined;
     if (node === this.leader) void this.refresh();
   }
 
@@ -460,9 +453,11 @@ export class ClientCluster {
 
   #tick(): void {
     for (const node of this.#all()) {
-      if (!node.breaker.isClosed && !node.isBackingOff) void this.#probe(node);
-      // Operations that began before any node had responded may wait for a seed that is down.
-      if (this.#topology.seeds.has(node.name) && !this.#isReached(node)) node.releaseWaiting();
+      const isAvoided = !node.isConnected && this.healthy.some((other) => other.isConnected);
+      if (node.breaker.isClosed ? isAvoided && node === this.leader : !node.isBackingOff)
+        void this.#probe(node);
+      // Operations that began while no node was connected may wait for one that is down or starting.
+      if (isAvoided && (node.hasAnswered || this.#topology.seeds.has(node.name))) node.releaseWaiting();
     }
     if (this.#environment.clock.monotonicMs() >= this.#nextRefreshMs && this.#refreshedMs >= 0)
       void this.refresh();

@@ -1,8 +1,9 @@
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
+import type { RequestArgument } from "../../protocol/request-encoder.ts";
 import { ask } from "../operations/ask.ts";
 import { type Consistency, linearizable } from "../options/consistency.ts";
 import type { ClientNode } from "./node.ts";
-import { keyInSlot } from "./slots.ts";
+import { firstKeyOf, keyInSlot } from "./slots.ts";
 
 /** The maximum time to wait for a node to catch up to a revision. */
 const awaitMsMax = 1_000;
@@ -101,11 +102,11 @@ export class Freshness {
 
   /**
    * Whether a stale read on this node sees all of this client's writes. If not, starts waiting in the
-   * background for the node to catch up.
+   * background for the node to catch up. `words` is the read.
    */
-  has(node: ClientNode): boolean {
+  has(node: ClientNode, words: readonly RequestArgument[]): boolean {
     if (node.appliedRevision >= this.#floor) return true;
-    if (!this.#catchingUp.has(node)) void this.#catchUp(node);
+    if (!this.#catchingUp.has(node)) void this.#catchUp(node, firstKeyOf(words));
     return false;
   }
 
@@ -127,13 +128,13 @@ export class Freshness {
     if (this.#acknowledgers.get(node) === last) this.#acknowledgers.delete(node);
   }
 
-  async #catchUp(node: ClientNode): Promise<void> {
+  async #catchUp(node: ClientNode, key: RequestArgument | undefined): Promise<void> {
     this.#catchingUp.add(node);
     try {
       const floor = this.#floor;
       const revision = await this.#revisionAt(node, floor);
       node.appliedRevision = Math.max(node.appliedRevision, revision);
-      if (revision < floor) await this.#checkRevisionReset(node, floor);
+      if (revision < floor) await this.#checkRevisionReset(node, floor, key ?? keyInSlot(this.#firstSlot));
     } catch {
       // The node cannot be reached, so it gets no stale reads.
     } finally {
@@ -144,16 +145,16 @@ export class Freshness {
   /**
    * Handles a node that has not reached `floor` in time. Either it lags, or revisions have restarted from 0
    * because the cluster was replaced or kept its data only in memory. A linearizable read reveals the current
-   * revision; if that is lower, `#floor` is lowered to it.
+   * revision; if that is lower, `#floor` is lowered to it. `key` is in this shard, and the user should be allowed to read it.
    */
-  async #checkRevisionReset(node: ClientNode, floor: number): Promise<void> {
+  async #checkRevisionReset(node: ClientNode, floor: number, key: RequestArgument): Promise<void> {
     if (this.#seenDuringCheck !== undefined) return;
     this.#seenDuringCheck = 0;
     try {
       const lane = node.lane(linearizable);
       // The commands are pipelined, so the second executes right after the first.
       const [read, revision] = await Promise.all([
-        ask(lane, ["EXISTS", keyInSlot(this.#firstSlot)]),
+        ask(lane, ["EXISTS", key]),
         ask(lane, ["CONSISTENCY", "AWAIT", 0, 1]),
       ]);
       if (read instanceof ReplyError || typeof revision !== "number") return;

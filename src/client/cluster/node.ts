@@ -6,6 +6,7 @@ import { ConnectionPool } from "../connection/pool.ts";
 import { ConnectionError, isPermanentRefusal } from "../errors.ts";
 import { ask } from "../operations/ask.ts";
 import { Breaker } from "../operations/breaker.ts";
+import { livenessQuery } from "../operations/pending-request.ts";
 import type { Consistency } from "../options/consistency.ts";
 import { asConfigured, linearizable } from "../options/consistency.ts";
 import type { Settings } from "../options/options.ts";
@@ -75,9 +76,13 @@ export class ClientNode {
     return this.breaker.isBackingOff(this.#parts.environment.clock.monotonicMs());
   }
 
+  get isConnected(): boolean {
+    return this.#connections > 0;
+  }
+
   /** Whether the server refuses new connections, as it does at `maxclients`, while earlier ones are still open. */
   get isFull(): boolean {
-    return !this.breaker.isClosed && this.#failure?.code === "REFUSED" && this.#connections > 0;
+    return !this.breaker.isClosed && this.#failure?.code === "REFUSED" && this.isConnected;
   }
 
   /** Returns the shared connection for a consistency level, creating it on first use. */
@@ -91,7 +96,7 @@ export class ClientNode {
   }
 
   /**
-   * Opens a connection for push messages. It is pinged frequently, because a dead push connection otherwise
+   * Opens a connection for push messages. It is checked frequently, because a dead push connection otherwise
    * looks like an idle one.
    */
   listen(listener: Listener, closed: (error?: ConnectionError) => void): Promise<Connection> {
@@ -107,7 +112,7 @@ export class ClientNode {
       const lane = this.lane(consistency);
       // If opening fails, the failure has already been recorded in the breaker.
       if ((await lane.open()) !== undefined) return;
-      await ask(lane, ["PING"]);
+      await ask(lane, livenessQuery);
       this.breaker.succeeded();
     } catch {
       this.breaker.failed(clock.monotonicMs());
@@ -252,5 +257,5 @@ export class ClientNode {
   }
 }
 
-/** The idle time after which a push connection is checked with PING. */
+/** The idle time after which a push connection gets a heartbeat. */
 const listenerTestMs = 1_000;

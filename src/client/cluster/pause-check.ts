@@ -4,6 +4,7 @@ import type { Stream } from "../../platform/net/net.ts";
 import { type ClientEnvironment, dialled } from "../connection/connection.ts";
 import { ConnectionError } from "../errors.ts";
 import type { Settings } from "../options/options.ts";
+import { statusFrom } from "./topology.ts";
 
 /** How long a check waits for a node. One that is not blocked responds far sooner. */
 const responseMs = 1_000;
@@ -33,7 +34,7 @@ export async function isPaused(
 }
 
 /**
- * Resolves with whether a node reports a long pause in KVORUM STATUS. Rejects if it does not respond in time.
+ * Resolves with whether a node reports a long pause in its status. Rejects if it does not respond in time.
  */
 async function reportsPause(
   address: Address,
@@ -48,7 +49,7 @@ async function reportsPause(
   );
   void ended.then(() => connection.destroy(new ConnectionError("CLOSED", "the check has ended")));
   await connection.introduce();
-  const status = await connection.call(["KVORUM", "STATUS"]);
+  const status = await statusFrom((words) => connection.call(words));
   return status instanceof Map && Number(status.get("paused_ms")) >= limits.longPauseMs;
 }
 

@@ -33,7 +33,7 @@ export class Router {
    * undefined if there is none.
    */
   pickFresh(operation: Operation): ClientNode | undefined {
-    const fresh = this.#cluster.healthy.filter((node) => this.#freshness.has(node));
+    const fresh = this.#cluster.healthy.filter((node) => this.#freshness.has(node, operation.words));
     return this.#pickOf(fresh, operation);
   }
 

@@ -32,7 +32,6 @@ export class ClientShards implements ReportSink {
   all: readonly ClientShard[];
   /** Whether the servers run with `redirect moved`, so that they execute commands only in their own shard. */
   redirects = false;
-  hasPushes = false;
   /** Set while the user may not read the map: whether commands such as SCAN cover all keys at one node. */
   coverage: Report["coverage"];
   /** Whether any node has reported its status. Until then, the seeds may belong to any shard. */

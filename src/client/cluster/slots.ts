@@ -33,6 +33,12 @@ export function slotOfCommand(words: readonly RequestArgument[], database: numbe
   return database === 0 || publishes === "shard" ? slotOfKey(key) : homeSlot;
 }
 
+export function firstKeyOf(words: readonly RequestArgument[]): RequestArgument | undefined {
+  const definition = definitionOf(words);
+  const at = definition === undefined ? 0 : firstKeyAt(definition, words);
+  return at === 0 ? undefined : words[at];
+}
+
 /** Returns a key that hashes to `slot`. It takes a few milliseconds, except for `homeSlot`. */
 export function keyInSlot(slot: number): string {
   if (slot === homeSlot) return "";

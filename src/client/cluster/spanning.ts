@@ -57,7 +57,7 @@ export async function withoutMap({ command, shards, run, verify }: SpanningCall)
     if (shards.coverage === "partial" || (shards.redirects && shards.isSharded))
       throw new KvClientError(
         "NOPERM",
-        `NOPERM '${name}' needs the map of shards: grant this user +kvorum|status, or set redirect to forward`,
+        `NOPERM '${name}' needs the map of shards: upgrade all members, or grant this user +kvorum|status`,
       );
   };
   check();

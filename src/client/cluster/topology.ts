@@ -1,5 +1,6 @@
 import { type Address, formatAddress, parseAddress } from "../../base/address.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
+import type { RequestArgument } from "../../protocol/request-encoder.ts";
 import { isShardLocation, type ShardLocation } from "../../protocol/shard-map.ts";
 
 /** What one node reports about the cluster. */
@@ -19,15 +20,24 @@ export interface Report {
   readonly merged?: readonly number[];
   /** Set on a port for Redis Cluster clients: the node's port for all others. */
   readonly plainPort?: number;
-  /** Set if the node can push changes of its topology, and has not been asked to on this connection. */
-  readonly mayNotify?: true;
   /** Set if the node runs with `redirect moved`. */
   readonly redirects?: true;
-  /** Set if the user may not read the status: whether commands such as SCAN cover all keys at this node. */
+  /** Set if an older member denies the user its status: whether commands such as SCAN cover all keys at this node. */
   readonly coverage?: "complete" | "partial";
 }
 
-/** Parses the reply to KVORUM STATUS. Returns undefined if it has an unexpected shape. */
+/** Asks for the part of a node's status that needs no permission. It also subscribes to topology pushes. */
+export const topologyQuery: readonly RequestArgument[] = ["HELLO", 3, "TOPOLOGY"];
+
+/** Fetches a node's status. Members of 0.6.0 and earlier only have KVORUM STATUS, and those of 0.2.0 lack NOTIFY. */
+export async function statusFrom(ask: (words: readonly RequestArgument[]) => Promise<Reply>): Promise<Reply> {
+  const topology = await ask(topologyQuery);
+  if (topology instanceof Map && topology.has("members")) return topology;
+  const status = await ask(["KVORUM", "STATUS", "NOTIFY"]);
+  return status instanceof ReplyError && !lacksStatusCommand(status) ? ask(["KVORUM", "STATUS"]) : status;
+}
+
+/** Parses the result of `statusFrom`. Returns undefined if it has an unexpected shape. */
 export function reportIn(reply: Reply): Report | undefined {
   if (!(reply instanceof Map)) return undefined;
   const id = textIn(reply, "id");
@@ -46,7 +56,6 @@ export function reportIn(reply: Reply): Report | undefined {
     ...shardsIn(reply),
     ...(reply.has("merged") && { merged: textIn(reply, "merged").split(",").map(Number) }),
     ...(reply.has("plain_port") && { plainPort: Number(reply.get("plain_port")) }),
-    ...(reply.get("notify") === 0 && { mayNotify: true }),
     ...(reply.get("redirect") === "moved" && { redirects: true }),
   };
 }

@@ -27,7 +27,7 @@ export interface ConnectionOptions extends Credentials {
    */
   readonly silenceMs?: number;
   /**
-   * If true, `silenceMs` applies only while the oldest pending command is a heartbeat PING or an abandoned
+   * If true, `silenceMs` applies only while the oldest pending command is a heartbeat or an abandoned
    * call. Used for connections that may run blocking commands.
    */
   readonly isPatient?: boolean;
@@ -36,7 +36,7 @@ export interface ConnectionOptions extends Credentials {
    * connection waits for another `silenceMs`.
    */
   readonly isServerPaused?: (() => Promise<boolean>) | undefined;
-  /** The idle time after which the connection is checked with PING. Disabled if absent. */
+  /** The idle time after which the connection gets a heartbeat. Disabled if absent. */
   readonly heartbeatMs?: number;
   /** The TLS options. If absent, the connection is unencrypted. */
   readonly tls?: TlsOptions | undefined;
@@ -118,7 +118,7 @@ class Connection {
   /** The negotiated RESP version. It is 2 if the server does not support HELLO 3. */
   protocol: 2 | 3 = 3;
   /**
-   * Whether the connection is lent to a caller of `acquire`. No heartbeat PING is sent then, since it could
+   * Whether the connection is lent to a caller of `acquire`. No heartbeat is sent then, since it could
    * land between the caller's MULTI and EXEC.
    */
   isLent = false;
@@ -321,7 +321,7 @@ class Connection {
   }
 
   /**
-   * Detects a dead server: closes the connection if pending replies time out, and sends PING if it is idle.
+   * Detects a dead server: closes the connection if pending replies time out, and sends a heartbeat if it is idle.
    */
   #checkLiveness(): void {
     this.#endWhenIdle();
@@ -336,7 +336,7 @@ class Connection {
       if (this.#options.isPatient === true && !this.#waiting.peek()!.isOver) return;
       if (quietMs >= silenceMs + this.#longMs) void this.#endUnlessPaused(silenceMs);
     } else if (quietMs >= heartbeatMs && this.#state === "open" && !this.isLent)
-      // The PING must use the connection's `bulkForm`, because push messages are decoded with the `bulkForm`
+      // The heartbeat must use the connection's `bulkForm`, because push messages are decoded with the `bulkForm`
       // of the oldest pending command.
       this.send({ ...heartbeat, bulkForm: this.#options.bulkForm });
   }

@@ -33,6 +33,18 @@ async function configure(ask: Ask, words: readonly RequestArgument[]): Promise<R
   return lacksLeases ? ask(["CONSISTENCY", "READ", "linearizable"]) : reply;
 }
 
+/**
+ * Resolves with an error if the user may not execute MULTI. A transaction must not be sent then, because the server
+ * would execute its pipelined commands one by one, regardless of its conditions.
+ */
+export async function transactionRefusal(ask: Ask): Promise<ConnectionError | undefined> {
+  const [multi, discard] = await Promise.all([ask(["MULTI"]), ask(["DISCARD"])]);
+  if (multi instanceof ReplyError) return refused(multi);
+  // A denied DISCARD leaves a failed transaction, which EXEC ends.
+  if (discard instanceof ReplyError) await ask(["EXEC"]);
+  return undefined;
+}
+
 async function introduce(ask: Ask, who: Credentials): Promise<2 | 3> {
   const reply = await ask(helloOf(who));
   if (!(reply instanceof ReplyError)) return 3;

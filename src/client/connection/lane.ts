@@ -1,19 +1,22 @@
-import { ConnectionError } from "../errors.ts";
+import { ConnectionError, withApplied } from "../errors.ts";
 import type { PendingRequest } from "../operations/pending-request.ts";
 import type { Connection } from "./connection.ts";
+import { transactionRefusal } from "./handshake.ts";
 
 /** Opens a connection. Rejects with ConnectionError. */
 export type Open = (onClosed: (error: ConnectionError | undefined) => void) => Promise<Connection>;
 
 /**
  * A connection to one node, shared by all operations with the same consistency. The first operation opens it,
- * and operations that arrive in the meantime are queued.
+ * and operations that arrive in the meantime are queued. So are those that arrive while the permission for its first
+ * transaction is checked.
  */
 export class Lane {
   readonly #open: Open;
   #connection: Connection | undefined;
   #opening: Promise<ConnectionError | undefined> | undefined;
   #waiting: PendingRequest[] = [];
+  #multiPermission: "unknown" | "checking" | "granted" = "unknown";
   #isClosed = false;
   /** Whether the connection was used since the last call of `isIdle`. */
   #wasUsed = false;
@@ -26,6 +29,10 @@ export class Lane {
     return this.#connection?.isOpen === true;
   }
 
+  get protocol(): 2 | 3 | undefined {
+    return this.#connection?.protocol;
+  }
+
   /**
    * Sends the waiter's commands, connecting first if necessary. The waiter receives the replies or an error.
    */
@@ -33,8 +40,12 @@ export class Lane {
     this.#wasUsed = true;
     const connection = this.#connection;
     if (connection?.isOpen) {
-      const refusal = connection.send(waiter);
-      if (refusal !== undefined) waiter.failed(refusal);
+      if (waiter.isTransaction && this.#multiPermission === "unknown") void this.#checkMulti(connection);
+      if (this.#multiPermission === "checking") this.#waiting.push(waiter);
+      else {
+        const refusal = connection.send(waiter);
+        if (refusal !== undefined) waiter.failed(refusal);
+      }
     } else if (this.#isClosed) waiter.failed(closed());
     else {
       this.#waiting.push(waiter);
@@ -78,7 +89,9 @@ export class Lane {
       });
       if (this.#isClosed) connection.destroy(closed());
       if (!connection.isOpen) throw closed();
-      this.#opened(connection);
+      this.#connection = connection;
+      this.#multiPermission = "unknown";
+      this.#sendWaiting();
       return undefined;
     } catch (error) {
       this.failWaiting(error as ConnectionError);
@@ -86,11 +99,22 @@ export class Lane {
     }
   }
 
-  #opened(connection: Connection): void {
-    this.#connection = connection;
+  async #checkMulti(connection: Connection): Promise<void> {
+    this.#multiPermission = "checking";
+    const refusal = await transactionRefusal((words) => connection.call(words)).catch(
+      (error: ConnectionError) => withApplied(error, "no"),
+    );
+    this.#multiPermission = refusal === undefined ? "granted" : "unknown";
+    this.#sendWaiting(refusal);
+  }
+
+  /** Sends the queued requests. With `refusal`, it fails the transactions among them instead. */
+  #sendWaiting(refusal?: ConnectionError): void {
     const waiting = this.#waiting;
     this.#waiting = [];
-    for (const waiter of waiting) if (!waiter.isOver) this.send(waiter);
+    for (const waiter of waiting)
+      if (refusal !== undefined && waiter.isTransaction) waiter.failed(refusal);
+      else if (!waiter.isOver) this.send(waiter);
   }
 
   /** Fails the requests that wait for the connection. None of them has been sent. */

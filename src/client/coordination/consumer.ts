@@ -3,9 +3,10 @@ import { readEntries, type StreamEntry } from "../api/stream.ts";
 import type { KvClientError } from "../errors.ts";
 import type { Claim } from "./claims.ts";
 import { GroupMember, type MemberOptions, pollMs } from "./group-member.ts";
-import { claimReturned, returnedConsumer } from "./group-scripts.ts";
+import { claimReturned, findDenied, returnedConsumer } from "./group-scripts.ts";
 import { isRetryable } from "./interruptions.ts";
 import type { Coordinator } from "./keys.ts";
+import { PlainReturns } from "./plain-returns.ts";
 
 export interface ConsumeOptions extends MemberOptions {
   /**
@@ -54,18 +55,32 @@ export class Consumer<T> {
 
   async *tasks(): AsyncGenerator<Task<T>, void, undefined> {
     const member = this.#member;
-    member.join();
+    member.join(() => this.#checkScripts());
     try {
-      while (!member.isStopped)
-        for (const entry of await member.fetch(() => this.#nextEntries())) {
+      while (!member.isStopped) {
+        const entries = await member.fetch(() => this.#nextEntries());
+        member.plainReturns?.fetched(entries);
+        for (const entry of entries) {
           if (member.isStopped) return;
+          member.plainReturns?.delivered();
           const claim = member.claims.add(entry.id);
           yield { ...entry, done: () => this.#acknowledge(claim) };
           member.claims.abandon(claim);
         }
+      }
     } finally {
       await member.leave();
     }
+  }
+
+  /** Switches to plain commands if scripts are denied or disabled. */
+  async #checkScripts(): Promise<void> {
+    const member = this.#member;
+    const denial = await member.evaluate(findDenied, [], []).catch((error: unknown) => {
+      if (isRetryable(error)) throw error;
+      return error;
+    });
+    if (denial !== null) member.plainReturns = new PlainReturns(this.#client, member);
   }
 
   async #acknowledge(claim: Claim): Promise<void> {
@@ -134,14 +149,16 @@ export class Consumer<T> {
     let waitMs = pollMs;
     try {
       if (await this.#client.run(hasReturned, { consistency: "linearizable", ...(signal && { signal }) })) {
-        const entries = readEntries<T, "text">(await member.evaluate(claimReturned, [], [this.#count]));
+        const claiming =
+          member.plainReturns?.claim(this.#count) ?? member.evaluate(claimReturned, [], [this.#count]);
+        const entries = readEntries<T, "text">(await claiming);
         if (entries.length > 0) return entries;
       }
     } catch (error) {
       const { code } = error as KvClientError;
       if (code === "ABORTED") return [];
       if (code === "NOGROUP" || isRetryable(error)) throw error;
-      // Scripts may be disabled or denied. The consumer then receives these entries when they are overdue.
+      // XPENDING or XCLAIM may be disabled or denied. The consumer then receives these entries when they are overdue.
       waitMs = deniedPollMs;
     }
     this.#nextPollMs = this.#client.monotonicMs() + waitMs;

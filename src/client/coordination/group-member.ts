@@ -12,6 +12,7 @@ import { Claims } from "./claims.ts";
 import { createGroup, release } from "./group-scripts.ts";
 import { Interruptions, isRetryable, lacksSpace } from "./interruptions.ts";
 import { type Coordinator, either, pauseAfter } from "./keys.ts";
+import type { PlainReturns } from "./plain-returns.ts";
 
 /** The options that both forms of `consume` have. */
 export interface MemberOptions {
@@ -44,6 +45,9 @@ export class GroupMember {
   readonly interruptions: Interruptions;
   /** When a request last resumed after an interruption long enough to prevent a renewal, in monotonic milliseconds. */
   resumedMs: number = Number.NEGATIVE_INFINITY;
+  /** Set if the consumer cannot execute scripts. */
+  plainReturns: PlainReturns | undefined;
+  #prepare: (() => Promise<void>) | undefined;
   readonly #client: Coordinator;
   readonly #stop: AbortSignal;
   /** Whether the group may still have to be created. */
@@ -72,7 +76,9 @@ export class GroupMember {
     return this.#stop.aborted;
   }
 
-  join(): void {
+  /** `prepare` is retried like a fetch, and has succeeded before the group is created or any entry is assigned. */
+  join(prepare: () => Promise<void>): void {
+    this.#prepare = prepare;
     this.#stop.addEventListener("abort", this.#onStop);
   }
 
@@ -83,6 +89,7 @@ export class GroupMember {
 
   /** Returns this consumer's entries to the group, except for those that the application has received. */
   release(): Promise<unknown> {
+    if (this.plainReturns !== undefined) return this.plainReturns.release();
     const { started, hasForgotten } = this.claims;
     // An overdue entry is returned too, as after a long outage, unless the application may have received it.
     const idleMsMax = hasForgotten ? this.takeOverMs : Number.MAX_SAFE_INTEGER;
@@ -106,6 +113,8 @@ export class GroupMember {
     try {
       for (let failures = 0; !this.isStopped; failures++) {
         try {
+          if (this.#prepare !== undefined) await this.#prepare();
+          this.#prepare = undefined;
           if (this.#lacksGroup) await this.#createGroup();
           if (this.#mayHaveUnseen) await this.release().catch(rethrowIfRetryable);
           this.#mayHaveUnseen = false;

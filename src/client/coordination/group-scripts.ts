@@ -36,6 +36,23 @@ local function argumentSet(first)
 end`;
 
 /**
+ * Returns the name of a command that the consumer needs and that its user may not execute, if any. The commands of a
+ * worker are checked if its further keys are given.
+ */
+export const findDenied: Script<string | null> = new Script(`${member}
+local needed = { { 'XPENDING', stream, group }, { 'XCLAIM', stream, group, me, 0, 0 }, { 'XGROUP', 'DELCONSUMER', stream, group, me } }
+if #KEYS > 1 then
+  needed = { { 'TIME' }, { 'XREADGROUP', 'GROUP', group, me, 'STREAMS', stream, '>' }, { 'XRANGE', stream, '-', '+' },
+    { 'XLEN', stream }, { 'XINFO', 'CONSUMERS', stream, group }, { 'XINFO', 'GROUPS', stream },
+    { 'XACKDEL', stream, group, 'IDS', 1, 0 }, { 'XDELEX', stream, 'IDS', 1, 0 }, { 'XADD', KEYS[3], '*', '', '' },
+    { 'ZADD', KEYS[2], 0, '' }, { 'ZREM', KEYS[2], '' }, { 'ZRANGE', KEYS[2], 0, 0 }, { 'ZRANGEBYSCORE', KEYS[2], 0, 0 },
+    unpack(needed) }
+end
+for _, words in ipairs(needed) do
+  if select(2, pcall(redis.acl_check_cmd, unpack(words))) == false then return words[1] end
+end`);
+
+/**
  * Resets the idle time of the given entries, and returns those that the consumer no longer holds. It skips an
  * entry that was deleted from the stream, because XCLAIM would acknowledge it.
  */

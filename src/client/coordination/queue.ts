@@ -133,13 +133,14 @@ export class Turn implements AsyncDisposable {
 
 /**
  * Joins the queue for `name` and waits until it is at the head. Resolves with null if that takes longer than
- * `wait`.
+ * `wait`. `reads` are the options for reading the queue.
  */
 export async function takeTurn(
   client: Coordinator,
   name: string,
   value: Value,
   options: QueueOptions,
+  reads: ReadOptions = {},
 ): Promise<Turn | null> {
   const { wait, signal, ...ofLease } = options;
   if (name === "") throw new KvClientError("ERR", "name: expected a non-empty string");
@@ -155,7 +156,7 @@ export async function takeTurn(
         "ERR",
         `the key ${key} holds other data: choose a name that is not a prefix of other keys`,
       );
-    const isFirst = await comesFirst(client, prefix, key, untilMs, either(signal, lease.signal));
+    const isFirst = await comesFirst(client, prefix, key, untilMs, either(signal, lease.signal), reads);
     // The lease expired while this process was paused or partitioned, so it has lost its position.
     if (lease.signal.aborted) throw lease.signal.reason;
     if (isFirst) return new Turn(client, lease, key, token);
@@ -172,8 +173,12 @@ export async function takeTurn(
  * Reads the contenders in a queue, oldest first. Other keys under the prefix are ignored: a contender's key
  * is named after its lease ID.
  */
-export async function readQueue(client: Coordinator, prefix: string): Promise<Reading<string>> {
-  const reading = await readKeys<string>(client, prefix);
+export async function readQueue(
+  client: Coordinator,
+  prefix: string,
+  options?: ReadOptions,
+): Promise<Reading<string>> {
+  const reading = await readKeys<string>(client, prefix, options);
   const entries = reading.entries
     .filter((entry) => queueOf(entry) === prefix)
     .sort((a, b) => a.created - b.created);
@@ -195,9 +200,10 @@ async function comesFirst(
   key: string,
   untilMs: number,
   signal: AbortSignal,
+  reads: ReadOptions,
 ): Promise<boolean> {
   while (!signal.aborted) {
-    const { entries, revision } = await readQueue(client, prefix);
+    const { entries, revision } = await readQueue(client, prefix, reads);
     const position = entries.findIndex((entry) => entry.key === key);
     if (position < 0)
       throw new KvClientError(

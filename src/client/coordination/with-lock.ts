@@ -12,7 +12,8 @@ export async function withLock<T>(
   callback: (lock: HeldLock) => T | PromiseLike<T>,
   options: QueueOptions,
 ): Promise<T> {
-  const lock = await takeTurn(client, name, "", options);
+  // `verify` needs this consistency, so a user who may not select it is rejected before the callback.
+  const lock = await takeTurn(client, name, "", options, { consistency: "linearizable" });
   if (lock === null)
     throw new KvClientError(
       "TIMEOUT",

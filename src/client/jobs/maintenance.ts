@@ -1,10 +1,12 @@
+import type { Reply } from "../../protocol/reply.ts";
 import { emitWarning } from "../api/events.ts";
+import { topologyQuery } from "../cluster/topology.ts";
 import { type GroupMember, pollMs } from "../coordination/group-member.ts";
 import { deleteFinished } from "../coordination/group-scripts.ts";
 import { isRetryable } from "../coordination/interruptions.ts";
 import type { Coordinator } from "../coordination/keys.ts";
 
-/** The time between attempts while the server rejects them, as for a user without permission for XDELEX. */
+/** The time between attempts while the server rejects them. */
 const deniedWaitMs = 60_000;
 
 /** What a worker does in addition to its jobs. None of it can delay or stop the worker. */
@@ -29,14 +31,14 @@ export class Maintenance {
 
   async #checkPolicy(): Promise<void> {
     this.#hasCheckedPolicy = true;
-    const info = await this.#client
-      .run({ kind: "plain", words: ["INFO", "memory"], convert: String }, undefined)
+    const convert = (reply: Reply): string => String((reply as Map<Reply, Reply>).get("maxmemory_policy"));
+    const policy = await this.#client
+      .run({ kind: "plain", words: topologyQuery, convert }, undefined)
       .catch((error: unknown) => {
         this.#hasCheckedPolicy = !isRetryable(error);
         return "";
       });
-    const policy = /^maxmemory_policy:(allkeys-\w+)/m.exec(info)?.[1];
-    if (policy !== undefined)
+    if (policy.startsWith("allkeys-"))
       emitWarning(
         `the jobs of the group "${this.#member.group}" can be evicted, because maxmemory-policy is ${policy}: use noeviction or a volatile policy`,
       );

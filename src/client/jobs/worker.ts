@@ -8,7 +8,7 @@ import { parseJson } from "../api/json-text.ts";
 import type { StreamEntry } from "../api/stream.ts";
 import type { Claim } from "../coordination/claims.ts";
 import { GroupMember, type MemberOptions, pollMs } from "../coordination/group-member.ts";
-import { failJob, renew, reportFailedWrite } from "../coordination/group-scripts.ts";
+import { failJob, findDenied, renew, reportFailedWrite } from "../coordination/group-scripts.ts";
 import { isFailedCommand, isRetryable } from "../coordination/interruptions.ts";
 import { type Coordinator, either } from "../coordination/keys.ts";
 import { KvClientError } from "../errors.ts";
@@ -123,7 +123,7 @@ export class Worker<T> {
   async run(): Promise<void> {
     const member = this.#member;
     const ended = new AbortController();
-    member.join();
+    member.join(() => this.#checkPermissions());
     subscribe(timeJumpChannel, this.#onTimeJump);
     void member.claims.renewUntil(either(this.#client.signal, ended.signal), (ids, timeout) =>
       member.evaluate(renew, [], ids, { timeout }),
@@ -144,6 +144,15 @@ export class Worker<T> {
       await member.leave();
     }
     this.#failure.signal.throwIfAborted();
+  }
+
+  async #checkPermissions(): Promise<void> {
+    const denied = await this.#member.evaluate(findDenied, this.#keys, []);
+    if (denied !== null)
+      throw new KvClientError(
+        "NOPERM",
+        `NOPERM a worker needs the command ${denied}: allow it for this user and the keys of the queue`,
+      );
   }
 
   async #nextJobs(): Promise<readonly Delivery[]> {

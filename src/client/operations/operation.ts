@@ -243,6 +243,7 @@ export class Operation extends Expirable implements PendingRequest, NumberedWrit
 
 /** A transaction, sent as MULTI, its commands and EXEC. The result is EXEC's array of replies. */
 export class TransactionOperation extends Operation {
+  readonly isTransaction = true;
   readonly #commands: readonly (readonly RequestArgument[])[];
   #missing = 0;
   /**

@@ -11,6 +11,8 @@ export interface PendingRequest {
   readonly bulkForm: BulkForm;
   /** Whether the caller has stopped waiting, in which case the replies are discarded. */
   readonly isOver: boolean;
+  /** Whether the commands begin with MULTI. */
+  readonly isTransaction?: boolean;
   /**
    * Encodes the commands and returns the number of replies to expect. Throws `KvorumError` if encoding fails.
    */
@@ -96,12 +98,14 @@ export class Call extends Expirable implements PendingRequest {
   }
 }
 
-/** A heartbeat PING. Any reply shows that the server is alive. */
+/** A command without effect, whose reply shows that the server is alive. Unlike PING, it needs no permission. */
+export const livenessQuery: readonly RequestArgument[] = ["HELLO"];
+
 export const heartbeat: PendingRequest = {
   bulkForm: "text",
   isOver: true,
   encode(writer) {
-    writer.command(["PING"]);
+    writer.command(livenessQuery);
     return 1;
   },
   answered() {},

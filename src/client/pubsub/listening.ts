@@ -3,6 +3,7 @@ import type { BulkForm } from "../../protocol/reply-decoder.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
 import type { Connection } from "../connection/connection.ts";
 import { answeredError, ConnectionError, isTransientError } from "../errors.ts";
+import { livenessQuery } from "../operations/pending-request.ts";
 import type { Consistency } from "../options/consistency.ts";
 
 /** Receives the push messages of a dedicated connection. */
@@ -75,7 +76,7 @@ async function listenOnce(
 
 /**
  * Sends SUBSCRIBE or a similar command. It is confirmed only by push messages and gets a regular reply only
- * on error, so a PING follows it: that reply shows that the subscription is active.
+ * on error, so another command follows it: that reply shows that the subscription is active.
  */
 export function subscribe(
   connection: Connection,
@@ -88,7 +89,7 @@ export function subscribe(
       isOver: false,
       encode(writer) {
         writer.command(words);
-        writer.command(["PING"]);
+        writer.command(livenessQuery);
         return 1;
       },
       answered: (reply) => (reply instanceof ReplyError ? reject(answeredError(reply, false)) : resolve()),

@@ -4,6 +4,7 @@ import type { Clock } from "../../platform/clock.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
 import type { Command } from "../api/commands.ts";
+import { emitWarning } from "../api/events.ts";
 import type { OperationOptions } from "../api/runner.ts";
 import type { Connection } from "../connection/connection.ts";
 import { ConnectionError } from "../errors.ts";
@@ -138,9 +139,11 @@ export class ReadCache {
       },
       begin: async (connection) => {
         const reply = await connection.call(["CLIENT", "TRACKING", "ON"]);
-        // If the server does not support tracking, caching stays off.
-        if (!(reply instanceof ReplyError) && connection.protocol === 3)
-          this.#connections.set(slot, connection);
+        if (reply instanceof ReplyError)
+          emitWarning(
+            `reads are not cached: allow CLIENT TRACKING, or remove the option cache: ${reply.message}`,
+          );
+        else if (connection.protocol === 3) this.#connections.set(slot, connection);
       },
       broken: () => {
         this.#connections.set(slot, undefined);

@@ -94,13 +94,14 @@ export const exceptions: readonly Exception[] = [
   },
   {
     reason:
-      "The mock server ignores PING, with which the client may probe it after a failed connection attempt.",
+      "Since 0.7.0, the client uses HELLO for discovery and heartbeats, and checks MULTI once per connection.",
     edits: [
-      [
-        "outcomes",
-        'if (words[0] === "HELLO" || words[0] === "PING")',
-        'if (words[0] === "PING") return "+PONG"; if (words[0] === "HELLO")',
-      ],
+      ["outcomes", 'if (words[0] === "KVORUM")', 'if (words[0] === "KVORUM" || words[2] === "TOPOLOGY")'],
+      ["outcomes", 'commands.at(-1), ["INCR"', 'commands.findLast(([name]) => name !== "KVORUM"), ["INCR"'],
+      ["outcomes", 'words[0] === "MULTI"', 'words[0] === "MULTI" || words[0] === "DISCARD"'],
+      ["outcomes", 'const once = ["MULTI",', 'const once = ["MULTI", "DISCARD", "MULTI",'],
+      withoutTest("lease", "only the borrower sends"),
+      withoutTest("lease", "nothing is said on a lent connection"),
     ],
   },
   {
