@@ -41,7 +41,7 @@ export const health: readonly Mutant[] = [
     bug: "The status shows entries as applied once they are committed and stored.",
     rule: rules.applied,
     foundBy: ["simulator"],
-    file: "server/commands/cluster/kvorum.js",
+    file: "server/commands/cluster/status.js",
     right: "replica.appliedIndex",
     wrong: "state?.applyIndex",
   },
