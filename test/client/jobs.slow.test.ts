@@ -97,6 +97,8 @@ test("a worker that is cut off learns that its claim expired, and a resent finis
   await using proxy = await FaultProxy.before(node.port);
   await using direct = new KvClient(`127.0.0.1:${node.port}`);
   await using client = new KvClient(proxy.address);
+  // The first transaction of a connection waits for a reply before it is sent.
+  await client.transaction().get("count").commit();
   await direct.jobs("cut").add(1);
   let decision: unknown;
   await using _ = startWorker(

@@ -100,6 +100,11 @@ export const exceptions: readonly Exception[] = [
       ["outcomes", 'commands.at(-1), ["INCR"', 'commands.findLast(([name]) => name !== "KVORUM"), ["INCR"'],
       ["outcomes", 'words[0] === "MULTI"', 'words[0] === "MULTI" || words[0] === "DISCARD"'],
       ["outcomes", 'const once = ["MULTI",', 'const once = ["MULTI", "DISCARD", "MULTI",'],
+      [
+        "jobs.slow",
+        'await direct.jobs("cut").add(1);',
+        'await client.transaction().get("count").commit(); await direct.jobs("cut").add(1);',
+      ],
       withoutTest("lease", "only the borrower sends"),
       withoutTest("lease", "nothing is said on a lent connection"),
     ],
