@@ -88,7 +88,7 @@ test("a joining member reports its progress, but nothing else", async (t) => {
   const { send } = await startJoining(t);
   assert.equal((await send(remote, "PING")).text, "+PONG\r\n");
   assert.match((await send(remote, "CLIENT SETNAME a", "INFO server")).text, /kvorum_version/);
-  assert.equal((await send(remote, "KVORUM STATUS")).text, "");
+  for (const line of ["KVORUM STATUS", "HELLO 3 TOPOLOGY"]) assert.equal((await send(remote, line)).text, "");
   assert.equal((await send(remote, "WHO_IS_LEADER\n")).text, "");
   assert.match((await send(local, "PING\n")).text, /PONG/);
 });

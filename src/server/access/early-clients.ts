@@ -226,7 +226,9 @@ export class EarlyClients {
     const credentials = credentialsOf(fullName, args);
     if (credentials !== undefined) return this.acceptsLogin(...credentials);
     if (!startupCommands.has(fullName) || this.#server.access.isUnauthenticated(state)) return false;
-    return !flags.includes("admin") || state.isLocal || state.earlyLogin?.password !== undefined;
+    const showsMembers =
+      flags.includes("admin") || (fullName === "hello" && args.count === 3 && args.is(2, "topology"));
+    return !showsMembers || state.isLocal || state.earlyLogin?.password !== undefined;
   }
 
   #holdIn(list: WaitList, client: HeldClient): typeof HOLD | string {
