@@ -7,7 +7,7 @@ import type { NodeConfig } from "./node-config.ts";
 
 /** Checks the rules that involve several settings. Returns the reasons why the node must not start. */
 export function refusalsOf(config: NodeConfig): string[] {
-  const { host, memory, insecure, place, server, sources } = config;
+  const { host, memory, insecure, server, sources } = config;
   const refusals: string[] = [];
   for (const name of ["data", "fsync", "backup-dir", "cluster", "join", "replica-of"] as const) {
     if (!memory || sources[name] === "default") continue;
@@ -47,11 +47,6 @@ export function refusalsOf(config: NodeConfig): string[] {
       `container-memory (${sources["container-memory"]}): no node runs in ${server.containerBytes} bytes; give a size with its unit, such as 512mb`,
     );
   if (!memory) refusals.push(...clusterRefusalsOf(config));
-  const hasMembers = place.listed.size > 1 || place.join !== undefined || config.sharding !== undefined;
-  if (hasMembers && hasOnlyCertificates(config) && config.tls?.cluster !== "yes")
-    refusals.push(
-      `tls-auth-clients (${sources["tls-auth-clients"]}): the peer port would give access without a certificate; set KVORUM_CLUSTER_SECRET or tls-cluster yes, or add --insecure`,
-    );
   refusals.push(...tlsRefusalsOf(config));
   refusals.push(...quorumRefusalsOf(config));
   refusals.push(...shardRefusalsOf(config));
@@ -128,12 +123,6 @@ function tlsRefusalsOf({ tls, server, sources }: NodeConfig): string[] {
     );
   }
   return refusals;
-}
-
-/** Whether the node is configured so that nothing but certificates protects it, even from programs on its machine. */
-export function hasOnlyCertificates({ tls, server, place, insecure }: NodeConfig): boolean {
-  const needsCertificate = tls?.clients === "yes" && (tls.plain ?? "no") === "no";
-  return needsCertificate && !requiresPassword(server) && place.secret === "" && !insecure;
 }
 
 /** Whether other machines can reach the peer port, and no cluster secret protects it. */

@@ -441,28 +441,3 @@ test("ports bound to all addresses are advertised with the announce host", () =>
     port: 1,
   });
 });
-
-test("members that have only client certificates must protect the peer port, even on loopback", () => {
-  const tls = {
-    "tls-cert-file": "c",
-    "tls-key-file": "k",
-    "tls-ca-cert-file": "ca",
-    "tls-auth-clients": "yes",
-  };
-  const refusalsOf = (flags: object): string => read({ flags: { ...tls, ...flags } }).refusals.join();
-  assert.equal(refusalsOf({}), "");
-  const remedies = [
-    { "cluster-secret": "x" },
-    { "tls-cluster": "yes" },
-    { requirepass: "x" },
-    { "tls-plain": "local" },
-  ];
-  for (const members of [
-    { cluster: "n1=127.0.0.1:1,n2=127.0.0.1:2" },
-    { join: "7000" },
-    { shards: "2", memory: true },
-  ]) {
-    assert.match(refusalsOf(members), /the peer port would give access without a certificate/);
-    for (const remedy of remedies) assert.equal(refusalsOf({ ...members, ...remedy }), "");
-  }
-});

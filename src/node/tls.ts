@@ -142,16 +142,12 @@ export class NodeTls {
   /** Members reconnect every second, so repeated rejections are summarized. */
   readonly #rejections: SummedLogger;
 
-  /**
-   * With `certifiesPeers`, the peer port requires a member's certificate whatever `tls-cluster` says. Throws KvorumError
-   * if the certificate cannot be used.
-   */
+  /** Throws KvorumError if the certificate cannot be used. */
   constructor(
     config: TlsConfig,
     { loginMsMax, maxclientsPerAddress }: Pick<ServerSettings, "loginMsMax" | "maxclientsPerAddress">,
     { net, dialer, clock }: Platform,
     logger: Logger,
-    certifiesPeers: boolean = false,
   ) {
     const { files, clients, plain, cluster, memberNames } = config;
     const certificates = new Certificates(files);
@@ -200,10 +196,10 @@ export class NodeTls {
       certificates: peerCertificates,
       clients: "yes",
       get isDisabled() {
-        return memberDialer.mode === "no" && !certifiesPeers;
+        return memberDialer.mode === "no";
       },
       get plain() {
-        return memberDialer.mode === "yes" || certifiesPeers ? "no" : "yes";
+        return memberDialer.mode === "yes" ? "no" : "yes";
       },
       handshakeMsMax,
       openingPerHostMax: 0,

@@ -17,7 +17,7 @@ import { systemNet } from "../../src/platform/net/net-system.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { defaults } from "../../src/settings/table.ts";
 import { Cluster } from "../support/cluster.ts";
-import { runKvorum } from "../support/command-line.ts";
+import { runKvorum, startKvorum } from "../support/command-line.ts";
 import { reservePort } from "../support/ports.ts";
 import { requireProgram } from "../support/programs.ts";
 import { RawClient } from "../support/server/raw-client.ts";
@@ -118,10 +118,10 @@ test("if certificates are the only authentication, no port serves local clients 
   using temporary = new TemporaryFolder();
   const made = await makeCertificates(join(temporary.path, "made"));
   const ports: Record<string, number> = {};
-  for (const name of ["peer", "etcd", "sentinel", "rest", "http", "metrics"])
-    ports[name] = await reservePort();
+  for (const name of ["etcd", "sentinel", "rest", "http", "metrics"]) ports[name] = await reservePort();
   const listens = Object.entries(ports).map(([name, port]) => `--${name}-listen=127.0.0.1:${port}`);
-  const certified = settings(made, "--tls-auth-clients", "yes");
+  const peer = await reservePort();
+  const certified = settings(made, "--tls-auth-clients", "yes", `--peer-listen=127.0.0.1:${peer}`);
   await using node = await SpawnedNode.startIn(join(temporary.path, "data"), ...certified, ...listens);
   for (const [name, port] of Object.entries({ ...ports, client: node.port })) {
     const client = await RawClient.connect(port);
@@ -129,7 +129,22 @@ test("if certificates are the only authentication, no port serves local clients 
     assert.match((await client.rest()).text, /only connections with TLS/, name);
   }
   assert.equal((await fetch(`http://127.0.0.1:${ports.http}/healthz`)).status, 200);
-  await using explicit = await SpawnedNode.start(...certified, "--tls-plain", "local");
+  const replica = startKvorum([
+    "start",
+    "--id",
+    "n2",
+    "--listen",
+    "127.0.0.1:0",
+    "--data",
+    join(temporary.path, "replica"),
+    "--replica-of",
+    `127.0.0.1:${peer}`,
+  ]);
+  await replica.sees(/n1 requires authentication: give all members a cluster-secret/, "stderr");
+  await replica.kill();
+  await using explicit = await SpawnedNode.start(
+    ...settings(made, "--tls-auth-clients", "yes", "--tls-plain", "local"),
+  );
   assert.equal(await plainPing(explicit.port), "PONG");
 });
 
