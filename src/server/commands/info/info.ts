@@ -35,7 +35,8 @@ function chosen(args: Arguments): readonly Section[] {
 
 function textOf({ title, fields }: Section, { server, state }: ClientContext): string {
   // Clients poll INFO to learn when loading ends, but may turn out to have no access to the data.
-  const isHidden = title === "Keyspace" && server.access.early.lacksUsers;
+  const isHidden =
+    title === "Keyspace" && !server.replica.availability.hasData && server.access.early.lacksUsers;
   let text = `# ${title}\r\n`;
   for (const field of isHidden ? [] : fields(server, state.port)) text += `${field[0]}:${field[1]}\r\n`;
   return text;
