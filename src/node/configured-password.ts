@@ -11,11 +11,14 @@ import type { NodeConfig } from "./node-config.ts";
  *     changed    it replaces that user's passwords
  *     outdated   it has been replaced, and the member requires the cluster's password
  *     unclear    it may be changed or outdated, so the operator has to decide
+ *     elsewhere  it has changed, and only the machine's member of shard 0 can judge it
  */
-type Verdict = "current" | "changed" | "outdated" | "unclear";
+type Verdict = "current" | "changed" | "outdated" | "unclear" | "elsewhere";
 
 const retryMs = 500;
-const remedy = "set it to the current password, or start one voter with --reset-default-user";
+const copyPollMs = 100;
+const remedy =
+  "set it to the current password, or give that user this password with ACL SETUSER at a running member or with --reset-default-user, which also resets its rules";
 
 /**
  * Applies a starting member's `requirepass` once the user "default" has ACL rules, which then hold the password of all
@@ -24,13 +27,20 @@ const remedy = "set it to the current password, or start one voter with --reset-
 export class ConfiguredPassword implements StartupCheck {
   readonly #server: ServerContext;
   readonly #sources: NodeConfig["sources"];
+  readonly #isFirstStart: boolean;
   readonly #refuse: (reason: string) => void;
   #state: "unchecked" | "checking" | "applying" | "settled" = "unchecked";
 
   /** `refuse` stops the node with an error. */
-  constructor(server: ServerContext, { sources }: NodeConfig, refuse: (reason: string) => void) {
+  constructor(
+    server: ServerContext,
+    { sources }: NodeConfig,
+    isFirstStart: boolean,
+    refuse: (reason: string) => void,
+  ) {
     this.#server = server;
     this.#sources = sources;
+    this.#isFirstStart = isFirstStart;
     this.#refuse = refuse;
   }
 
@@ -54,11 +64,13 @@ export class ConfiguredPassword implements StartupCheck {
           "requirepass has changed: clients wait until this member reaches a leader",
         );
     };
-    this.#judge().then(settle, () => {});
+    this.#judge().then(settle, () => {
+      if (this.#state === "checking") this.#state = "unchecked";
+    });
   }
 
   apply(done: () => void): void {
-    const { access, clock, shutdown } = this.#server;
+    const { access, clock, parts, shutdown } = this.#server;
     const attempt = async (): Promise<boolean | undefined> => {
       // The users of the configuration are stored first, because they may include "default".
       if (access.configured.isStarting) return undefined;
@@ -71,14 +83,31 @@ export class ConfiguredPassword implements StartupCheck {
     };
     this.#state = "applying";
     const options = { backoff: { minMs: 10, maxMs: retryMs }, isWanted: () => !shutdown.hasBegun };
-    void poll(clock, options, () => attempt().catch(() => undefined));
+    let loggedError = "";
+    const log = ({ message }: Error): undefined => {
+      if (message !== loggedError && !shutdown.hasBegun)
+        parts.logger.error(
+          `requirepass cannot be applied yet, so the clients of this member wait; retrying: ${message}`,
+        );
+      loggedError = message;
+    };
+    void poll(clock, options, () => attempt().catch(log));
   }
 
   /** Acts on the verdict, and resolves with whether the member may serve clients. */
   async #reconcile(): Promise<boolean> {
-    const { access, parts, settings } = this.#server;
+    const { access, clock, parts, settings } = this.#server;
     const name = `requirepass (${this.#sources.requirepass})`;
-    const verdict = await this.#judge();
+    let verdict = await this.#judge();
+    if (verdict === "elsewhere") {
+      const options = { timeoutMs: settings.writeTimeoutMs, backoff: { minMs: copyPollMs } };
+      const isCopied = await poll(
+        clock,
+        options,
+        async () => (await this.#judge()) === "current" || undefined,
+      );
+      verdict = isCopied ? "current" : "outdated";
+    }
     if (verdict === "unclear") {
       this.#refuse(`${name} is not the password of the user default, and may be outdated; ${remedy}`);
       return false;
@@ -103,20 +132,25 @@ export class ConfiguredPassword implements StartupCheck {
     // The settings of a read replica never change its primary.
     const changed = this.#sources["replica-of"] === "default" ? "changed" : "unclear";
     const { needsNoPassword, passwords } = access.users.get(defaultUser)!.rules;
-    if (needsNoPassword) return changed;
-    if (await find(passwords)) return "current";
-    // Only shard 0 has the history of passwords.
-    if (access.store.isCopy || !isConfiguredOne) return "outdated";
-    const previous = inherited.previousStart;
-    if (previous?.hash !== undefined && (await find([previous.hash]))) return "outdated";
     const earlier = history.recent();
+    if (needsNoPassword) {
+      const hashes = [...earlier.keys()];
+      const wasReplaced = !(await find(hashes.slice(-1))) && (await find(hashes));
+      return wasReplaced ? "unclear" : changed;
+    }
+    if (await find(passwords)) return "current";
+    const previous = inherited.previousStart;
+    if (!isConfiguredOne || (previous?.hash !== undefined && (await find([previous.hash]))))
+      return "outdated";
+    if (access.store.isCopy) return "elsewhere";
     const replaced = await find(earlier.keys());
     if (replaced !== undefined) {
       const hasGoneBack = previous?.hash !== undefined && previous.sinceMs > earlier.get(replaced)!;
       return hasGoneBack ? "unclear" : "outdated";
     }
+    // A line for "default" in an ACL file takes precedence over a password that was configured together with it.
     const fileUsers = replica.store.settings.get(aclFileRows.names)?.value.split(" ");
-    if (previous === undefined && fileUsers?.includes(defaultUser)) return "outdated";
+    if (this.#isFirstStart && fileUsers?.includes(defaultUser)) return "outdated";
     // A node that joins has no earlier configuration in this cluster. A founder without a record had no password.
     const isEdited = previous === undefined ? parts.joinedAt?.() === undefined : previous.hash !== undefined;
     return isEdited || replica.status?.configuration.members.length === 1 ? changed : "unclear";

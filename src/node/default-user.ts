@@ -2,6 +2,7 @@ import { defaultUser } from "../engine/state/users/users.ts";
 import { finishesWithin, poll } from "../platform/retry.ts";
 import { ReplyError } from "../protocol/reply.ts";
 import { call, catchUp } from "../replica/caller.ts";
+import type { StartupCheck } from "../server/access/early-clients.ts";
 import type { ServerContext } from "../server/context.ts";
 
 const pollMs = 10;
@@ -13,13 +14,28 @@ const removalMsMax = 1_000;
  * Startup tasks for the user "default": resetting it, and storing `requirepass`. They need
  * a leader, so they are retried until they succeed or the node stops.
  */
-export class DefaultUser {
+export class DefaultUser implements StartupCheck {
+  /** Serves the clients that wait for the reset; undefined until the member has reached the leader. */
+  #release: (() => void) | undefined;
+  #isReset = false;
   readonly #server: ServerContext;
   readonly #isStopping: () => boolean;
 
   constructor(server: ServerContext, isStopping: () => boolean) {
     this.#server = server;
     this.#isStopping = isStopping;
+  }
+
+  get isPending(): boolean {
+    return this.#release !== undefined && !this.#isReset;
+  }
+
+  /** A reset needs a leader, so a member without one serves its stored users. */
+  checkStoredUsers(): void {}
+
+  apply(done: () => void): void {
+    this.#release = done;
+    if (this.#isReset) done();
   }
 
   /**
@@ -62,6 +78,8 @@ export class DefaultUser {
             `the user default was reset: it has all permissions and ${outcome}; remove --reset-default-user before the next start`,
           );
         else if (error !== undefined) parts.logger.error(`--reset-default-user failed: ${error}`);
+        this.#isReset = true;
+        this.#release?.();
         attempted();
       });
     });

@@ -5,6 +5,7 @@ import type { PeerRequest, ReceivedReply } from "../peers/requests.ts";
 import type { Clock } from "../platform/clock.ts";
 import type { Logger } from "../platform/logger.ts";
 import { poll } from "../platform/retry.ts";
+import { requiresAuthentication } from "./peer-guard.ts";
 
 export interface JoiningParts {
   /** The address of any member: its peer port, or its client port if it uses the default peer port. */
@@ -50,8 +51,11 @@ export async function join(parts: JoiningParts): Promise<Binding> {
       if (typeof outcome !== "string") addresses = [outcome, ...candidateAddresses(parts.address)];
       else problems.push(outcome);
     }
-    const text = problems.join("; ");
-    if (text !== lastLogged && text !== "") logger.info(`not a member yet: ${text}${peerAddressHint}`);
+    // The other addresses were only guesses, so their errors would distract from a refusal.
+    const refusal = problems.find((problem) => problem.includes(requiresAuthentication));
+    const text = refusal ?? problems.join("; ");
+    if (text !== lastLogged && refusal !== undefined) logger.error(`not a member yet: ${text}`);
+    else if (text !== lastLogged && text !== "") logger.info(`not a member yet: ${text}${peerAddressHint}`);
     lastLogged = text;
     return undefined;
   });

@@ -23,6 +23,8 @@ export interface PeerGuardParts {
   readonly ask: (address: Address, request: PeerRequest) => Promise<ReceivedReply>;
 }
 
+/** Part of the error for a node that may not join. */
+export const requiresAuthentication = "requires authentication";
 /** How long the result of a search for members of the previous release stays valid. */
 const searchValidMs = 250;
 
@@ -55,10 +57,12 @@ export class PeerGuard implements Guard {
       !access.needsPassword ||
       (password.length > 0 && (await access.checkLogin("peer", caller, defaultUser, password)));
     if (isLoggedIn && this.#allowsCopies) return;
-    const remedy = this.#allowsCopies
-      ? "set requirepass to the current password of the user default, or give all members a cluster-secret"
-      : "give all members a cluster-secret";
-    throw new KvorumError("NOAUTH", `${parts.nodeId} requires authentication: ${remedy}`);
+    const hasPassword = !access.isDefaultChanged || access.users.get(defaultUser)!.rules.passwords.size > 0;
+    const remedy =
+      this.#allowsCopies && hasPassword
+        ? "set requirepass to the current password of the user default, or give all members a cluster-secret"
+        : "give all members a cluster-secret";
+    throw new KvorumError("NOAUTH", `${parts.nodeId} ${requiresAuthentication}: ${remedy}`);
   }
 
   /** Whether a client without a certificate could download all data as the user "default". */

@@ -60,6 +60,8 @@ export interface Storage {
   readonly joinedAt: () => number | undefined;
   /** Whether the node had no data of a cluster when it started. */
   readonly isNew: boolean;
+  /** Like `isNew`, but also true for a standalone node and after a restore. */
+  readonly isFirstStart: boolean;
   /** Opens the peer port and resolves with its number. Advertises the client addresses to the other members. */
   listen(clientPort: number, others: OtherPorts): Promise<number | undefined>;
   /** Tells the other members that the client port has moved. */
@@ -131,6 +133,7 @@ function inMemory(config: NodeConfig, { platform, logger, tls, answerShards }: S
     joinedAt: () => undefined,
     history: () => undefined,
     isNew: true,
+    isFirstStart: true,
     async listen(_clientPort, others) {
       clusterClient = others.clusterClient;
       return network?.open(config.peerListen);
@@ -242,6 +245,7 @@ async function durable(
     hasOtherMembers:
       !wasFoundedAlone || (directory.snapshots.newest()?.configuration?.members.length ?? 1) > 1,
     isNew: directory.identity.isUnbound === true,
+    isFirstStart: directory.identity.isUnbound === true || directory.identity.boot === 1,
     joinedAt: () => directory.identity.joinedAt,
     listen: (clientPort, others) => listen(link, config, clientPort, others),
     advertise: (client, clusterClient) => link.moveClientAddress(client, clusterClient),

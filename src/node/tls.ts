@@ -168,7 +168,10 @@ export class NodeTls {
     this.net = withTls(net, {
       ...this.info,
       plain: plain ?? "local",
-      ...(plain === undefined && { distrustsLocal: () => this.#reliesOnCertificates }),
+      ...(plain === undefined && {
+        distrustsLocal: () => this.#reliesOnCertificates,
+        isUndecided: () => this.#reliesOnCertificates && this.#access?.early.lacksUsers === true,
+      }),
       get clients() {
         return current().tlsAuthClients;
       },

@@ -158,3 +158,15 @@ test("an erasure continues after a disk error and after a restart", async (t) =>
   mock.restore();
   assert.deepEqual(await assign(), [0, 2]);
 });
+
+test("a machine keeps the cluster key after its last member has been erased", async (t) => {
+  const disk = new MachineDisk();
+  const seeds = ["n2:16379"];
+  // Release 0.6.0 has stored only the addresses.
+  await new MachineFiles(disk, "/data").saveSeeds(seeds);
+  const { assign, files } = await start(t, disk);
+  const key = await files.readClusterKey();
+  await assign({ seeds });
+  for (const shard of [0, 1, 2]) await files.erase(shard);
+  assert.ok(key !== undefined && (await files.readClusterKey()) === key);
+});

@@ -11,12 +11,31 @@ import { systemClock } from "../../src/platform/clock.ts";
 import { systemDialer } from "../../src/platform/net/net-connect.ts";
 import { linkService } from "../../src/shards/routing/link-protocol.ts";
 import { Cluster } from "../support/cluster.ts";
-import { runKvorum } from "../support/command-line.ts";
+import { runKvorum, startKvorum } from "../support/command-line.ts";
 import { oldRelease, requireRelease, seventhRelease } from "../support/old-release.ts";
+import { reserveSubnet } from "../support/subnet.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { until } from "../support/until.ts";
+import { ports } from "./ports.ts";
 
 const password = ["--requirepass", "current"];
+const newcomer: Hello = {
+  ...{
+    protocol: protocolVersion,
+    purpose: "ask",
+    cluster: "",
+    id: "n2",
+    peer: "127.0.0.1:1",
+    client: "127.0.0.1:2",
+  },
+  ...{ incarnation: "0".repeat(16), boot: 1, run: "0".repeat(16), nonce: "0".repeat(32) },
+};
+const partsOf = (own: Hello) => ({
+  own,
+  secrets: new ClusterSecrets(""),
+  dialer: systemDialer,
+  clock: systemClock,
+});
 
 async function send(cluster: Cluster, id: string, login: string, line: string): Promise<string> {
   await cluster.serving(id);
@@ -30,12 +49,9 @@ async function servesWithoutKey(cluster: Cluster): Promise<boolean[]> {
   const { clusterId, incarnation } = JSON.parse(
     readFileSync(join(cluster.directoryOf("n2"), "identity.json"), "utf8"),
   );
-  const own: Hello = {
-    ...{ protocol: protocolVersion, purpose: "ask", cluster: clusterId, id: "n2", incarnation, boot: 1 },
-    ...{ peer: cluster.peersOf("n2"), client: cluster.clientsOf("n2"), run: incarnation, nonce: clusterId },
-  };
+  const own: Hello = { ...newcomer, cluster: clusterId, incarnation };
   const address = parseAddress(cluster.peersOf("n1"))!;
-  const parts = { own, secrets: new ClusterSecrets(""), dialer: systemDialer, clock: systemClock };
+  const parts = partsOf(own);
   const tunnel = new Promise<boolean>((resolve) => {
     const cancel = openTunnel(
       address,
@@ -61,7 +77,10 @@ test("without a cluster secret, a replica needs the current password, and member
   assert.equal(await send(cluster, "n1", "revoked", "ACL SETUSER default resetpass >current"), "OK");
   for (const wrong of [[], ["--requirepass", "revoked"]]) {
     cluster.start("n3", ...replica, ...wrong);
-    await cluster.logs("n3", /n1 requires authentication: set requirepass to the current password/);
+    await cluster.logs(
+      "n3",
+      /not a member yet: [\d.:]+ n1 requires authentication: set requirepass to the current password/,
+    );
     await cluster.kill("n3");
   }
   assert.deepEqual(await servesWithoutKey(cluster), [false, false]);
@@ -79,8 +98,25 @@ test("a cluster whose default user may not download the data is founded without 
     writeFileSync(file, `user default ${rules}\nuser admin on >secret ~* &* +@all\n`);
     await using cluster = await Cluster.startWith(["--aclfile", file], "n1", "n2");
     assert.equal(await send(cluster, "n2", "admin secret", "SET key value"), "OK");
+    assert.deepEqual(await servesWithoutKey(cluster), [false, false]);
     cluster.start("n3", "--join", cluster.clientsOf("n1"));
     await cluster.logs("n3", /n1 requires authentication: give all members a cluster-secret/);
+  }
+});
+
+test("in-memory shards admit no other node, and keep a secret that is configured", async () => {
+  for (const secret of ["", "configured"]) {
+    const host = `${reserveSubnet()}.1`;
+    const args = ["start", "--memory", "--shards", "2", "--listen", `${host}:${ports.client}`, ...password];
+    const machine = startKvorum([...args, ...(secret ? ["--cluster-secret", secret] : [])]);
+    await machine.sees(/serves on/);
+    const problem = await ask(
+      { host, port: ports.peer },
+      { type: "who" },
+      { ...partsOf(newcomer), secrets: new ClusterSecrets(secret) },
+    ).then(String, String);
+    await machine.stop();
+    assert.equal(problem.includes("another cluster secret"), secret === "", problem);
   }
 });
 

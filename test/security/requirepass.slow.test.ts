@@ -1,7 +1,12 @@
 import assert from "node:assert/strict";
+import { appendFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
 import { Cluster } from "../support/cluster.ts";
 import { oldRelease, requireRelease, seventhRelease } from "../support/old-release.ts";
+import { RawClient } from "../support/server/raw-client.ts";
+import { TemporaryFolder } from "../support/temporary-folder.ts";
+import { poll } from "../support/until.ts";
 
 /** Returns the candidates with which a member serves a read. "" stands for no login. */
 async function accepted(cluster: Cluster, id: string, ...candidates: string[]): Promise<string[]> {
@@ -69,6 +74,40 @@ test("an unchanged or outdated requirepass does not undo a rotation", async () =
   for (const id of ["n3", "n1"]) assert.deepEqual(await accepted(cluster, id, "c", "d"), ["d"]);
   await restart(cluster, "n1", "a");
   assert.deepEqual(await accepted(cluster, "n1", "a", "d"), ["d"]);
+  await restart(cluster, "n2", "e", "--reset-default-user");
+  assert.deepEqual(await accepted(cluster, "n2", "e", "d"), ["e"]);
+  await send(cluster, "n2", "e", "ACL SETUSER default nopass");
+  await restart(cluster, "n1", "a");
+  await assertRefused(cluster, "n1");
+});
+
+test("an added requirepass replaces the password of an ACL file, and an edit of the file does not restore it", async () => {
+  using folder = new TemporaryFolder();
+  const file = join(folder.path, "users.acl");
+  writeFileSync(file, "user default on >a ~* +@all\n");
+  await using cluster = await Cluster.startWith(["--aclfile", file], "n1");
+  await send(cluster, "n1", "a", "ACL LOAD");
+  for (const line of ["", "user shop on >secret ~* +@all\n"]) {
+    appendFileSync(file, line);
+    await restart(cluster, "n1", "b", "--aclfile", file);
+    assert.deepEqual(await accepted(cluster, "n1", "a", "b"), ["b"]);
+  }
+  await send(cluster, "n1", "b", "AUTH shop secret");
+});
+
+test("the members of all shards on a machine wait for its changed requirepass", async () => {
+  await using cluster = await Cluster.startWith(["--requirepass", "a", "--shards", "2"], "n1");
+  await send(cluster, "n1", "a", "ACL SETUSER default -flushall");
+  await restart(cluster, "n1", "b", "--shards", "2");
+  const replies = await Promise.all(
+    ["a", "b"].map(async (password) => {
+      using client = await poll(() => RawClient.connect(6380, cluster.hostOf("n1")).catch(() => undefined));
+      await client.call("AUTH", password);
+      return String(await client.call("ACL", "WHOAMI"));
+    }),
+  );
+  await cluster.stop("n1");
+  assert.deepEqual(replies, ["-NOAUTH Authentication required.", "default"]);
 });
 
 test("a new node or a replica never changes the password", async () => {
@@ -92,6 +131,8 @@ test("a member with a new requirepass serves nobody until it has reached a leade
   await cluster.logs("n1", /requirepass has changed: clients wait/);
   using client = await cluster.client("n1");
   assert.match(String(await client.call("CONFIG", "GET", "dir")), /^-LOADING/);
+  assert.equal(await client.call("AUTH", "new"), "OK");
+  assert.match(String(await client.call("INFO")), /loading:0/);
   cluster.start("n2");
   for (const id of ["n1", "n2"]) assert.deepEqual(await accepted(cluster, id, "", "new"), ["new"]);
 });
@@ -112,5 +153,19 @@ test(
     }
     await restart(cluster, "n2", "c");
     assert.deepEqual(await accepted(cluster, "n2", "b", "c"), ["c"]);
+  },
+);
+
+test(
+  "a single node applies a password that changes together with its upgrade",
+  requireRelease(seventhRelease, "the other tests of this file"),
+  async () => {
+    await using cluster = new Cluster(["n1"]);
+    cluster.program = oldRelease(seventhRelease);
+    cluster.start("n1", "--requirepass", "a");
+    await send(cluster, "n1", "a", "ACL SETUSER default -flushall");
+    cluster.program = undefined;
+    await restart(cluster, "n1", "b");
+    assert.deepEqual(await accepted(cluster, "n1", "a", "b"), ["b"]);
   },
 );

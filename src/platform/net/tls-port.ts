@@ -29,6 +29,8 @@ export interface TlsPortOptions {
   readonly plain: "yes" | "local" | "no";
   /** Returns whether "local" currently means "no". */
   readonly distrustsLocal?: () => boolean;
+  /** Returns whether `distrustsLocal` is only a precaution so far. Clients then get no error, which they would not retry. */
+  readonly isUndecided?: () => boolean;
   /** Timeout for the first byte, and separately for the handshake. */
   readonly handshakeMsMax: number;
   /**
@@ -237,7 +239,8 @@ export class TlsPort {
 
   /** Counts a rejected plaintext connection, and returns the error reply in the port's protocol. */
   #refusePlain(): string {
-    const { refusals, protocols } = this.#terms;
+    const { refusals, protocols, isUndecided } = this.#terms;
+    if (isUndecided?.()) return "";
     if (refusals !== undefined) refusals.plain++;
     const reason = "this port takes only connections with TLS";
     return protocols?.includes("http/1.1") ? finalHttpResponse(400, `${reason}\n`) : `-ERR ${reason}\r\n`;

@@ -216,7 +216,11 @@ export class ConfiguredUsers {
         (name !== defaultUser || settings.requirepass !== ""),
     );
     const changes = deleted.map((name): Change => [name, ""]);
-    for (const user of users) changes.push([user.name, await this.#withSlowHashes(user)]);
+    for (const user of users) {
+      const mayBeOutdated = user.name === defaultUser && expected !== anyFingerprint;
+      const kept = mayBeOutdated ? await this.#withCurrentPassword(user) : undefined;
+      changes.push([user.name, kept ?? (await this.#withSlowHashes(user))]);
+    }
     if (!(await this.#store(users, changes, expected))) return;
     const others = deleted.length === 0 ? "" : `, and deleted ${deleted.join(", ")}`;
     parts.logger.info(
@@ -265,6 +269,31 @@ export class ConfiguredUsers {
   async #syncFile(): Promise<void> {
     const { parts, settings } = this.#server;
     if (settings.aclFile !== "") await syncTextFile(parts.disk, settings.aclFile);
+  }
+
+  /**
+   * If the configured passwords of "default" have all been replaced, returns its rules with the stored passwords. An edit
+   * of another line would otherwise bring them back.
+   */
+  async #withCurrentPassword({ rules, plainPasswords }: ConfiguredUser): Promise<string | undefined> {
+    const { access, parts, replica } = this.#server;
+    const stored = UserRules.from(replica.store.users.find(defaultUser) ?? "").passwords;
+    const user = UserRules.from(rules);
+    if (stored.size === 0 || user.passwords.size === 0) return undefined;
+    const isAmong = async (hash: string, hashes: readonly string[]): Promise<boolean> => {
+      const text = new Map(plainPasswords).get(hash);
+      if (text === undefined || hashes.includes(hash)) return hashes.includes(hash);
+      return (await access.passwords.find(Buffer.from(text, "latin1"), hashes)) !== undefined;
+    };
+    const earlier = [...access.requirepass.history.recent().keys()];
+    for (const hash of user.passwords)
+      if ((await isAmong(hash, [...stored])) || !(await isAmong(hash, earlier))) return undefined;
+    parts.logger.error(
+      "the configured user default has a password that was replaced, so it keeps the current one; update the configuration, or execute ACL LOAD",
+    );
+    user.passwords.clear();
+    for (const hash of stored) user.passwords.add(hash);
+    return user.text;
   }
 
   /** Returns a user's rules with scrypt hashes for its plain-text passwords. Unchanged passwords keep their hashes. */

@@ -22,7 +22,7 @@ async function startJoining(t: TestContext, requirepass = "") {
   const reads: ((error: string) => void)[] = [];
   const barrier = (_: unknown, done: (error: string) => void) => reads.push(done);
   Object.assign(replica, { persistence: {}, barrier });
-  const server = makeServer({ replica, clock, net }, { requirepass });
+  const server = makeServer({ replica, clock, net }, { requirepass, loginMsMax: 60_000 });
   Object.assign(server.parts, { isJoining: () => true });
   await server.listen("127.0.0.1", 1);
   const settle = async (): Promise<void> => {
@@ -64,7 +64,7 @@ async function startJoining(t: TestContext, requirepass = "") {
   };
   const setUser = async (...words: string[]): Promise<void> =>
     assert.equal(await call(replica, ["KVORUM", "USER", ...words]), "OK");
-  return { server, send, answerReads, setUser, settle };
+  return { server, clock, send, answerReads, setUser, settle };
 }
 
 for (const [outcome, rules, expected] of [
@@ -126,6 +126,17 @@ test("a joining member's own password shows its progress, but executes nothing i
   await answerReads("");
   await until(async () => (await settle()) ?? operator.text.endsWith("-NOAUTH Authentication required.\r\n"));
   assert.match(anonymous.text, /^-NOAUTH/);
+});
+
+test("a login that waits for the users is disconnected after login-timeout", async (t) => {
+  const { server, clock, send, settle } = await startJoining(t);
+  await send(local, "AUTH shop right");
+  for (let ms = 0; ms <= server.settings.loginMsMax; ms += 100) {
+    assert.ok(server.clients.size === 1 || ms > server.settings.loginMsMax - 1_000);
+    clock.advance(100);
+  }
+  await settle();
+  assert.equal(server.clients.size, 0);
 });
 
 function sha256(text: string): string {

@@ -1,3 +1,4 @@
+import type { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { defaultUser } from "../../engine/state/users/users.ts";
 import { isSameSecret } from "../../platform/hmac.ts";
@@ -19,6 +20,8 @@ export interface EarlyLogin {
   readonly password?: Buffer;
   /** Settles when the running check of the password has ended. */
   check?: Promise<void> | undefined;
+  /** The transient error of the last check, which the client's commands get until it is repeated. */
+  error?: string | undefined;
 }
 
 /** A change of the users that the member's configuration may require before it serves clients. */
@@ -116,9 +119,10 @@ export class EarlyClients {
   /** Whether a member that lacks users accepts a login for now, so that the operator can follow its start. */
   acceptsLogin(name: string, password: Buffer): boolean {
     const { access, settings } = this.#server;
-    const isInEffect = this.#isLoading || (!access.isDefaultChanged && access.requirepass.isConfiguredOne);
+    const isConfigured = !access.isDefaultChanged && access.requirepass.isConfiguredOne;
+    const mayApply = isConfigured || this.#isLoading || this.check.isPending;
     const { requirepass } = settings.initial;
-    return name === defaultUser && isInEffect && requirepass !== "" && isSameSecret(requirepass, password);
+    return name === defaultUser && mayApply && requirepass !== "" && isSameSecret(requirepass, password);
   }
 
   /** Resolves once the member has users. Rejects with KvorumError if it is loading, or after the write timeout. */
@@ -148,17 +152,19 @@ export class EarlyClients {
     if (login.check !== undefined) return login.check;
     const { access } = this.#server;
     const { users } = access;
-    if (login.users === users || state.port.isPreauthenticated) {
+    const isChecked = login.users === users && !(login.error && this.#isCaughtUp);
+    if (isChecked || state.port.isPreauthenticated) {
       if (this.#isCaughtUp || state.port.isPreauthenticated) state.earlyLogin = undefined;
     } else if (login.password === undefined) access.logOut(state);
     else {
-      const finish = (isRight: boolean): void => {
+      const finish = (result: boolean | KvorumError): void => {
         login.users = users;
         login.check = undefined;
-        if (!isRight && state.earlyLogin === login) access.logOut(state);
+        login.error = typeof result === "boolean" ? undefined : `${result.code} ${result.message}`;
+        if (result === false && state.earlyLogin === login) access.logOut(state);
       };
       const result = access.logins.check(access.callerOf(state), state.user, login.password);
-      login.check = Promise.resolve(result).then(finish, () => finish(false));
+      login.check = Promise.resolve(result).then(finish, finish);
     }
     return login.check;
   }
