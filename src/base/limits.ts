@@ -84,6 +84,10 @@ assert(
   "a transaction with its watched keys must have 32-bit offsets, and fit into the memory for split writes",
 );
 assert(
+  limits.scriptBytesMax <= limits.scriptsEvaluatedBytesMax,
+  "the largest script must fit into the cache of EVAL",
+);
+assert(
   limits.sessionReplyBytesMax * 2 < limits.sessionBytesMax,
   "a session must be able to store the longest reply",
 );

@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
+import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
 import { clientWithTimeLimit, newestClient as newClient } from "../support/engine/harness.ts";
+import { lowerLimits } from "../support/with-limits.ts";
 
 const getKey = "return redis.call('get', KEYS[1])";
 const shaOfGetKey = "4e6d8fc8bb01276962cce5371fa795a7763657ae";
@@ -126,6 +128,18 @@ test("the most recent EVAL scripts and all SCRIPT LOAD scripts stay cached", () 
     ...shas,
   );
   assert.equal(known, "[1, 0, 1, 1, 1]");
+});
+
+test("a member that has reloaded its script cache agrees with the others, even after a script that fills it", () => {
+  using _ = lowerLimits({ scriptsEvaluatedBytesMax: 16 });
+  const hashes = [false, true].map((reloads) => {
+    const client = newClient();
+    client.run("EVAL", getKey, 1, "k");
+    if (reloads) client.engine.scripts.reload();
+    client.run("SCRIPT", "LOAD", "return 1");
+    return stateHash(client.engine);
+  });
+  assert.equal(hashes[0], hashes[1]);
 });
 
 test("a script of a user does the same on every member, whatever the member knows about the user", () => {

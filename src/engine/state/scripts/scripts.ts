@@ -32,6 +32,7 @@ export class Scripts {
   readonly #state: { readonly limits: ReplicatedLimits };
   readonly #tables: Tables;
   readonly #rows: Rows;
+  /** The highest `usedAt`. `reload` derives it from the rows, so the script that has it is never evicted. */
   #lastUse = 0;
   /** The total size of the scripts from EVAL, and of those from SCRIPT LOAD. */
   #evaluatedBytes = 0;
@@ -93,6 +94,7 @@ export class Scripts {
       this.#evaluatedBytes > limits.scriptsEvaluatedBytesMax
     ) {
       const [oldest, script] = this.#evaluated.entries().next().value!;
+      if (oldest === name) break;
       this.#remove(oldest, script);
       this.evicted++;
     }
