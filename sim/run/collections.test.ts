@@ -3,12 +3,22 @@ import { test } from "node:test";
 import { Engine } from "../../src/engine/engine.ts";
 import { engineVersionMax } from "../../src/engine/version.ts";
 import { execute, itemOf } from "../../test/support/engine/costly-transactions.ts";
+import { lowerLimits } from "../../test/support/with-limits.ts";
 import { tooMuch } from "./collections.ts";
+import { drawLimits } from "./low-limits.ts";
 
-test("the commands that are meant to roll a transaction back exceed the current work limit", () => {
-  const engine = new Engine([1, 2]);
-  engine.raiseVersion(engineVersionMax);
-  engine.advance(1_700_000_000_000, 0);
-  assert.match(execute(engine, itemOf(tooMuch)), /^-EXECABORT .*TOO_LARGE the transaction takes longer/);
-  assert.equal(engine.revision, 0);
+const firstVersionWithScripts = 7;
+
+test("`tooMuch` rolls a transaction back under all limits and engine versions", () => {
+  for (let seed = 1; seed <= 30; seed++) {
+    using _ = lowerLimits(drawLimits(seed, false));
+    for (let version = firstVersionWithScripts; version <= engineVersionMax; version++) {
+      const engine = new Engine([1, 2]);
+      engine.raiseVersion(version);
+      engine.advance(1_700_000_000_000, 0);
+      const reply = execute(engine, itemOf([["SET", "k", "v"], tooMuch]));
+      assert.match(reply, /^-EXECABORT .*TOO_LARGE the script takes longer/, `${seed}, version ${version}`);
+      assert.equal(engine.revision, 0);
+    }
+  }
 });

@@ -1,5 +1,4 @@
 import { limits } from "../../src/base/limits.ts";
-import { stepsPerSetDraw } from "../../src/engine/costs.ts";
 import { journalKey, queueKey } from "../checkers/lists.ts";
 import type { Commands } from "../history/wire.ts";
 import { epochMs } from "../machine/machine.ts";
@@ -41,7 +40,7 @@ export class CollectionSource {
     const argument: (readonly string[])[] = [this.#words(writes)];
     while (random.chance(0.6)) argument.push(this.#words(writes));
     argument.push(this.#words(reads));
-    if (random.chance(0.3)) argument.push(...tooMuch);
+    if (random.chance(0.3)) argument.push(tooMuch);
     return { type: "commands", argument, isWrite: true };
   }
 
@@ -161,10 +160,10 @@ const longWrites: readonly string[] = [
 const longReads: readonly string[] = ["LPOS LONG number COUNT 0", "SORT_RO LONG LIMIT 0 3"];
 
 /**
- * Commands that roll their transaction back. SRANDMEMBER counts its work before it starts, so it exceeds the
- * limit without using real time.
+ * Lua code that exceeds the time limit without using real time or memory, because `table.insert` counts its work before
+ * it moves any element. No limit on sizes can reject it first.
  */
-export const tooMuch: readonly (readonly string[])[] = [
-  ["SADD", "set0", "1"],
-  ["SRANDMEMBER", "set0", String(-Math.ceil(limits.transactionWorkMax / stepsPerSetDraw))],
-];
+export const tooMuchLua = "table.insert({}, -2^30, 0)";
+
+/** A command that rolls its transaction back. */
+export const tooMuch: readonly string[] = ["EVAL", tooMuchLua, "1", "set0"];

@@ -119,7 +119,7 @@ test("a transaction applies all its writes, or none if it is rolled back", () =>
       const isRolledBack = random.chance(0.5);
       // Aborted transactions lower the time limit for a while, so that an ordinary one could be aborted too.
       client.now += 3_600_000;
-      client.transaction(...commands, ...(isRolledBack ? tooMuch : []));
+      client.transaction(...commands, ...(isRolledBack ? [tooMuch] : []));
       if (isRolledBack) model.root = root;
       assertStored(client.engine, model);
     };

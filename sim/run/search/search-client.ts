@@ -167,10 +167,11 @@ export class SearchClient extends ClientProcess<SearchClientParts> {
     const commands = several(random, 1, 3, () =>
       random.chance(0.5) ? random.pick(large) : this.#writes.draw(),
     );
-    // The key of `tooMuch` may have another type, with which it would be no work.
-    const replies = await this.#send(writer, [...commands, ["DEL", tooMuch[0]![1]!], ...tooMuch]);
+    const replies = await this.#send(writer, [...commands, tooMuch]);
     if (!replies.every((reply) => reply === "QUEUED")) return writer.close();
     const [reply] = await this.#send(writer, [["EXEC"]]);
+    if (Array.isArray(reply))
+      this.violations.add(`${JSON.stringify(commands)} was not rolled back: ${JSON.stringify(reply)}`);
     if (errorOf(reply).includes("takes longer than")) this.#reach("documents-rolled-back");
   }
 

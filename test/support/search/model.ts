@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { tooMuch } from "../../../sim/run/collections.ts";
+import { tooMuch, tooMuchLua } from "../../../sim/run/collections.ts";
 import { FaultCounts } from "../../../sim/world/fault-counts.ts";
 import type { Engine } from "../../../src/engine/engine.ts";
 import type { Slice } from "../../../src/engine/executor/execution.ts";
@@ -39,12 +39,11 @@ interface RunningQuery {
 
 const indexNames: Words = ["first", "second", "third"];
 /** Executes the commands in ARGV, each of which follows the number of its words, and returns their replies. */
-const script = `local replies, at = {}, 1
+const runCommands = `local replies, at = {}, 1
 while at <= #ARGV do
   replies[#replies + 1] = redis.pcall(unpack(ARGV, at + 1, at + ARGV[at]))
   at = at + ARGV[at] + 1
-end
-return replies`;
+end`;
 
 /**
  * Applies the same random writes to two engines, and compares queries with the plain evaluation. The `busy` engine gets
@@ -218,12 +217,12 @@ export class SearchModel {
     const [isScript, isUndone] = [random.percent(40), random.percent(50)];
     const draw = (): Words =>
       random.percent(isUndone ? 40 : 5) ? this.#drawRareCommand() : this.#writes.draw();
-    const commands = [...several(random, 1, 6, draw), ...(isUndone ? tooMuch : [])];
+    const commands = [...several(random, 1, 6, draw), ...(isUndone && !isScript ? [tooMuch] : [])];
     let replies: string[];
     if (isScript) {
       const reply = this.#write([
         "EVAL",
-        script,
+        `${runCommands} ${isUndone ? tooMuchLua : "return replies"}`,
         "0",
         ...commands.flatMap((words) => [`${words.length}`, ...words]),
       ]);
