@@ -82,6 +82,7 @@ export class MergeTarget implements ShardTask {
       (evictor.isOn
         ? evictor.admits(bytes, false)
         : budget.reclaim().availableBytes >= bytes + maxmemoryBytes * reservedShare);
+    evictor.endRequest(false);
     if (!fits || replica.store.isFull) throw tooLittleMemory(own.number);
   }
 }

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { takeCensus } from "../../sim/checkers/census.ts";
 import { requestGrowth } from "../../src/engine/executor/write-memory.ts";
 import { commandOf } from "../../src/protocol/commands/table.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
@@ -280,4 +281,14 @@ test("a cache marks its pending writes at half a window, and refuses a write onl
   budget.measure = () => ({ ...measure(), historyBytes: 3e6, storeBytes: limit + 4e6 });
   budget.overdueChanges = () => [{ db: 0, revision: 1 }];
   assert.equal(admit(60_000).slice(0, 12), "false forget");
+});
+
+test("a cache counts the bytes of a request only until it is submitted, queued or refused", async () => {
+  const { evictor, send } = await startCache(-1e6, true);
+  for (const pipeline of ["MULTI; SET k v", "DISCARD; SET k v"]) {
+    send(pipeline);
+    const census = takeCensus([evictor]);
+    assert.ok(census.has("EvictionQueue.unmarkedBytes"));
+    assert.equal(census.get("Evictor.requestBytes"), undefined, pipeline);
+  }
 });

@@ -46,7 +46,10 @@ class LaneWriter extends ReplyWriter {
 }
 
 /** The parts of the node that handle requests. */
-export type Store = Pick<ServerContext, "replica" | "admission" | "clientMemory" | "parts" | "settings"> & {
+export type Store = Pick<
+  ServerContext,
+  "replica" | "admission" | "evictor" | "clientMemory" | "parts" | "settings"
+> & {
   readonly gate: Pick<StartupGate, "isOpen" | "hold">;
 };
 
@@ -168,6 +171,7 @@ export class RequestLane implements Origin {
     spareArgs = undefined;
     encode(args, command, bytes, from, to);
     const isSubmitted = this.#admitAndSubmit(command, args, receiver);
+    this.#store.evictor.endRequest(!isSubmitted);
     spareArgs = args;
     return isSubmitted;
   }

@@ -157,8 +157,9 @@ export class Evictor {
   }
 
   /**
-   * Ends the admission of a request. One that `isDelayed` will be admitted again, so its bytes are released.
-   * Otherwise its retries would cause markers, and each marker's log entry another retry.
+   * Must be called at the end of each request that may have reached `admits`, whether it was submitted, queued or
+   * refused. One that `isDelayed` will be admitted again, so its bytes are released. Otherwise its retries would cause
+   * markers, and each marker's log entry another retry.
    */
   endRequest(isDelayed: boolean): void {
     if (isDelayed) {
