@@ -4,8 +4,10 @@ import { SimProcess } from "../machine/process.ts";
 import type { Cut } from "../network/partition.ts";
 import type { Prng } from "../prng.ts";
 import { drawThresholds } from "../run/low-limits.ts";
+import { Connection } from "../shards/clients/connection.ts";
 import { type NodeParts, ShardNode } from "../shards/node.ts";
 import { ProgramClient, type Transcript } from "./client.ts";
+import { LargeReplies } from "./large-replies.ts";
 import { drawProgram, type Program, type ProgramOptions } from "./program.ts";
 
 /** The number of clients that have their own keys, unless there are more nodes. */
@@ -17,6 +19,7 @@ const ownersMin = 6;
  * 1. A single in-memory node executes the programs of the clients that own their keys.
  * 2. With lowered thresholds, the cluster must give them the same replies, while further clients share keys.
  * 3. All clients share keys, and members are cut off. Each command must still get exactly one reply.
+ * 4. A client requests replies above lowered limits. Each request must get a reply or a closed connection.
  */
 export class CommandPhase {
   readonly #parts: StallParts;
@@ -24,7 +27,7 @@ export class CommandPhase {
   readonly #random: Prng;
   readonly #process: SimProcess;
   readonly #reference: ShardNode;
-  readonly #clients: ProgramClient[] = [];
+  readonly #clients: { readonly pending: string }[] = [];
 
   constructor(parts: StallParts & NodeParts, pipelines: number) {
     const { world, flags } = parts;
@@ -44,6 +47,7 @@ export class CommandPhase {
     try {
       await this.#compare();
       await this.#disrupt();
+      await this.#requestLargeReplies();
     } catch (error) {
       this.#parts.failed((error as Error).message);
     }
@@ -97,6 +101,18 @@ export class CommandPhase {
       this.#send(node, this.#draw(0, "disruptive")),
     );
     await Promise.all([...clients, isolate().then(isolate)]);
+  }
+
+  #requestLargeReplies(): Promise<void> {
+    const { shards, sockets } = this.#parts;
+    const client = new LargeReplies({
+      random: this.#random,
+      addresses: shards.flat().map(({ client }) => client),
+      connect: (address) => new Connection(sockets.dialerOf(this.#process), address),
+      pause: (ms) => this.#pause(ms),
+    });
+    this.#clients.push(client);
+    return client.run();
   }
 
   /** Programs with the same `owner` use the same keys. */

@@ -16,6 +16,15 @@ export const replies: readonly Mutant[] = [
     wrong: "{ this.#parts.longReads.add(origin, rest); origin.answered(); }",
   },
   {
+    name: "overflow-unnoticed",
+    bug: "A connection whose output has overflowed stays open if the command has removed its partial reply.",
+    rule: "Every request gets a reply or a closed connection.",
+    foundBy: ["simulator"],
+    file: "server/connection/connection.js",
+    right: "length + heldBytes === 0 && !overflowed",
+    wrong: "length + heldBytes === 0",
+  },
+  {
     name: "error-overtakes-reply",
     bug: "A read that has timed out gets its error while an earlier write of its connection is unanswered.",
     rule: oneReply.rule,

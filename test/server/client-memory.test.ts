@@ -7,6 +7,7 @@ import { ClientMemory, type CountedClient } from "../../src/server/memory/client
 import { Chance } from "../support/chance.ts";
 import { Conversation, late, local } from "../support/server/conversation.ts";
 import { testSize } from "../support/test-size.ts";
+import { lowerLimits } from "../support/with-limits.ts";
 
 /** The memory of all clients together: the accounting, and what happens over the limit. */
 const kib = 1024;
@@ -94,6 +95,24 @@ test("over maxmemory-clients the largest client is disconnected, and the others 
   assert.equal(server.stats.evictedClients, closed);
   assert.ok(closed >= 2 && closed <= 3, `${closed} of 6 are cut off`);
   assert.equal(clients[7]!.received.toString(), ":1\r\n:2\r\n:3\r\n:4\r\n:5\r\n:6\r\n");
+});
+
+test("a reply above both maxmemory-clients and the reply limit closes the connection", async () => {
+  using _ = lowerLimits({ listingBytesMax: 256 * kib, mgetBytesMax: 256 * kib, outputBytesMax: 512 * kib });
+  const value = "v".repeat(16 * kib);
+  const times = (word: string): string[] => Array(40).fill(word);
+  for (const [write, read] of [
+    [`HSET k f ${value}`, ["HMGET", "k", ...times("f")]],
+    [`SADD k ${value}`, ["SRANDMEMBER", "k", "-40"]],
+    [`JSON.SET k $ "${value}"`, ["JSON.MGET", ...times("k"), "$"]],
+  ] as const)
+    for (const makeReplica of [local, late(1)]) {
+      const conversation = new Conversation(makeReplica, "calm", { maxmemoryClients: 128 * kib });
+      await conversation.open(2);
+      conversation.take({ client: 0, sends: encodeRequest(write.split(" ")) });
+      conversation.take({ client: 1, sends: encodeRequest(read) });
+      assert.deepEqual(conversation.seen()[1], { received: "", isClosed: true }, read[0]);
+    }
 });
 
 test("who asked for NO-EVICT is spared as long as there are others", async () => {

@@ -25,7 +25,11 @@ export class OutputLimiter {
     const bytesMax = Math.min(hardBytes || limits.outputBytesMax, limits.outputBytesMax);
     if (waitingBytes <= bytesMax && softExcessMs <= softMs && !out.overflowed) return true;
     server.stats.overflowedClients++;
-    connection.destroy("it reads its replies or messages too slowly: see client-output-buffer-limit");
+    connection.destroy(
+      out.overflowed
+        ? "its replies exceed maxmemory-clients or the maximum output buffer: request less data at a time"
+        : "it reads its replies or messages too slowly: see client-output-buffer-limit",
+    );
     return false;
   }
 
