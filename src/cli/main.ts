@@ -1,3 +1,5 @@
+import { useResolver } from "../platform/net/host-lookup.ts";
+import { ResolverProcess } from "../platform/net/resolver-process.ts";
 import { isOptionalPortVariable } from "../settings/variables.ts";
 import { exitCodes } from "./failure.ts";
 import { run } from "./program.ts";
@@ -15,6 +17,8 @@ for (const stream of [process.stdout, process.stderr]) {
 // value. For an optional port, it overrides the default of an image.
 for (const [name, value] of Object.entries(process.env))
   if (value === "" && name.startsWith("KVORUM_") && !isOptionalPortVariable(name)) delete process.env[name];
+
+useResolver(new ResolverProcess());
 
 // The process has failed if it runs out of work before the command finishes.
 process.exitCode = exitCodes.failed;

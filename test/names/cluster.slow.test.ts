@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { pathToFileURL } from "node:url";
-import { Running, startKvorum } from "../support/command-line.ts";
+import { KvClient } from "../../src/client/index.ts";
+import { type Running, runKvorum, startKvorum } from "../support/command-line.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { until } from "../support/until.ts";
 import { isolatedTest, type Machine } from "./isolated.ts";
@@ -67,21 +67,8 @@ isolatedTest(
 
     await members[0]!.sees(/n4:16379\): its name did not resolve/, "stderr");
 
-    const client = JSON.stringify(pathToFileURL(join(import.meta.dirname, "../../src/client/index.js")));
-    const program = `import { KvClient } from ${client};
-    const client = new KvClient(["n4:6379", "n5:6379", "n3:6379"]);
-    console.log(await client.get("key"));
-    await client.close();
-    const lost = new KvClient("n4:6379");
-    await lost.get("key").catch((error) => console.log(error.message));
-    await lost.close();`;
-    const { code, stdout, stderr } = await new Running(
-      process.execPath,
-      ["--input-type=module", "-e", program],
-      {},
-    ).ended;
-    assert.equal(code, 0, stderr);
-    assert.match(stdout, /^2\n.*n4:6379 did not answer .*: its name has not resolved/);
+    const { code, stdout, stderr } = await runKvorum(["get", "key", "-c", "n4:6379,n5:6379,n3:6379"]);
+    assert.deepEqual([code, stdout], [0, "2\n"], stderr);
 
     assert.deepEqual(await Promise.all(members.map((member) => member.stop())), [0, 0, 0]);
   },
@@ -102,5 +89,26 @@ isolatedTest(
     const restarted = start(2);
     for (const key of ["a", "b"]) await untilReply("127.0.0.2", `SET ${key} 1`, /OK/);
     assert.deepEqual(await Promise.all([first.stop(), restarted.stop()]), [0, 0]);
+  },
+);
+
+isolatedTest(
+  file,
+  "a client passes over a silent name, and closes while its lookup runs",
+  async (machine) => {
+    searchInStore(machine);
+    startMember(machine, 1, 1, "127.0.0.1");
+    await untilReply("127.0.0.1", "SET key 1", /OK/);
+    machine.names.answers.set("n2.store", "silence");
+    const client = new KvClient(["n2:6379", "n1:6379"]);
+    assert.equal(await client.get("key"), "1");
+    await client.close();
+    const lost = new KvClient("n2:6379");
+    await assert.rejects(lost.get("key"), /n2:6379 did not answer .*: its name has not resolved/);
+    await lost.close();
+    // This process cannot exit before the lookup has ended.
+    machine.names.answers.set("n2.store", ["127.0.0.2"]);
+    machine.names.answerIgnored();
+    await until(() => !process.getActiveResourcesInfo().includes("GetAddrInfoReqWrap"));
   },
 );

@@ -24,7 +24,6 @@ export interface Machine {
   readonly folder: string;
   /** Replaces a file of /etc for this test. */
   configure(file: keyof typeof files, text: string): void;
-  addAddress(address: string): void;
   /** The processes whose output is shown if the test fails. */
   readonly processes: Running[];
 }
@@ -55,12 +54,10 @@ async function runInside(body: (machine: Machine) => Promise<void>): Promise<voi
       execFileSync("mount", ["--bind", join(folder.path, file), `/etc/${file}`]);
   }
   execFileSync(ip.path, ["link", "set", "lo", "up"]);
-  const addAddress = (address: string): void =>
-    void execFileSync(ip.path, ["address", "add", address, "dev", "lo"]);
   using names = await NameServer.start();
   const processes: Running[] = [];
   try {
-    await body({ names, folder: folder.path, configure, addAddress, processes });
+    await body({ names, folder: folder.path, configure, processes });
   } catch (error) {
     for (const running of processes) console.error(running.recentOutput());
     throw error;

@@ -1,4 +1,4 @@
-import { createSocket, type Socket } from "node:dgram";
+import { createSocket, type RemoteInfo, type Socket } from "node:dgram";
 import { once } from "node:events";
 
 /** Addresses, with IPv6 written out in full, or the way in which the server fails. */
@@ -15,16 +15,25 @@ export class NameServer implements Disposable {
   readonly asked: string[] = [];
   delayMs = 0;
   readonly #timers: NodeJS.Timeout[] = [];
-  readonly #socket: Socket = createSocket("udp4").on("message", (query, { port, address }) => {
-    const response = this.#respond(query);
-    if (response)
-      this.#timers.push(setTimeout(() => this.#socket.send(response, port, address), this.delayMs));
-  });
+  readonly #ignored: [query: Buffer, from: RemoteInfo][] = [];
+  readonly #socket: Socket = createSocket("udp4").on("message", (query, from) => this.#received(query, from));
 
   static async start(address = "127.0.0.1"): Promise<NameServer> {
     const server = new NameServer();
     await once(server.#socket.bind(53, address), "listening");
     return server;
+  }
+
+  /** Handles the queries that have met silence again, with the current answers. */
+  answerIgnored(): void {
+    for (const [query, from] of this.#ignored.splice(0)) this.#received(query, from);
+  }
+
+  #received(query: Buffer, from: RemoteInfo): void {
+    const response = this.#respond(query);
+    if (response === undefined) this.#ignored.push([query, from]);
+    else
+      this.#timers.push(setTimeout(() => this.#socket.send(response, from.port, from.address), this.delayMs));
   }
 
   #respond(query: Buffer): Buffer | undefined {

@@ -44,7 +44,8 @@ test("a failed thread is restarted with a bounded backoff, and connects to the m
   const terminate = (worker: Worker): unknown => worker.terminate();
 
   const { port } = member.address() as net.AddressInfo;
-  thread.connect("n2", `127.0.0.1:${port}`, { id: "n1", cluster: "c" } as Hello, "");
+  // The thread must not resolve the name, which is not valid in DNS.
+  thread.connect("n2", `n2..invalid:${port}`, "127.0.0.1", { id: "n1", cluster: "c" } as Hello, "");
   await once(member, "connection");
   // The thread throws on this invalid instruction.
   const delays = [await fail((worker) => worker.postMessage(null))];

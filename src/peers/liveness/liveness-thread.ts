@@ -41,6 +41,7 @@ export type Instruction =
       readonly type: "connect";
       readonly id: NodeId;
       readonly address: string;
+      readonly ip: string;
       readonly hello: Hello;
       readonly secret: string;
       readonly tlsMode: MemberTlsMode;
@@ -88,11 +89,12 @@ export class LivenessThread {
 
   /**
    * Opens a connection to a member, replacing any earlier one. `hello` introduces this node, and `secret` is
-   * a cluster secret that the member has.
+   * a cluster secret that the member has. `ip` is where the main thread has reached `address`. The thread resolves no
+   * name itself, because a slow lookup would delay its exit.
    */
-  connect(id: NodeId, address: string, hello: Hello, secret: string): void {
+  connect(id: NodeId, address: string, ip: string, hello: Hello, secret: string): void {
     const tlsMode = this.#parts.tls?.mode ?? "no";
-    const instruction: Instruction = { type: "connect", id, address, hello, secret, tlsMode };
+    const instruction: Instruction = { type: "connect", id, address, ip, hello, secret, tlsMode };
     this.#connections.set(id, instruction);
     if (this.#worker !== undefined) this.#send(instruction);
     else if (this.#restart === undefined && !this.#isClosed) this.#start();

@@ -9,7 +9,6 @@ import { systemDialer } from "../../platform/net/net-connect.ts";
 import { systemRandom } from "../../platform/random.ts";
 import type { NodeId } from "../../raft/types.ts";
 import { encodeFrame } from "../codec.ts";
-import type { Hello } from "../hello.ts";
 import { PeerLane } from "../lane.ts";
 import { ClusterSecrets } from "../secrets.ts";
 import { BusyDetector } from "./busy-detector.ts";
@@ -42,7 +41,7 @@ parentPort!.on("message", (instruction: Instruction) => {
   lanes.delete(instruction.id);
   if (instruction.type !== "connect") return;
   if (tlsDialer !== undefined) tlsDialer.mode = instruction.tlsMode;
-  connect(instruction.id, instruction.address, instruction.hello, instruction.secret);
+  connect(instruction);
 });
 
 function startSampling(): Timer {
@@ -70,11 +69,12 @@ systemClock.every(2 * limits.peerAliveMs, () => {
   }
 });
 
-function connect(to: NodeId, address: string, hello: Hello, secret: string): void {
+function connect({ id: to, address, ip, hello, secret }: Extract<Instruction, { type: "connect" }>): void {
+  const dialer = tlsDialer ?? systemDialer;
   const lane = new PeerLane({
     channel: "liveness",
     secrets: new ClusterSecrets(secret),
-    dialer: tlsDialer ?? systemDialer,
+    dialer: { connect: (options) => dialer.connect({ ...options, ip }) },
     clock: systemClock,
     random: systemRandom,
     hello: () => ({ ...hello, nonce: systemRandom.bytes(16).toString("hex") }),

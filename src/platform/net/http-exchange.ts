@@ -1,6 +1,6 @@
 import type { IncomingMessage, RequestOptions } from "node:http";
 import { KvorumError } from "../../base/errors.ts";
-import { HostLookup } from "./names/host-lookup.ts";
+import { HostLookup } from "./host-lookup.ts";
 
 export interface RequestBody {
   /** Yields the body in chunks. Each chunk is valid only until the next one is requested. */

@@ -1,17 +1,21 @@
 import assert from "node:assert/strict";
 import dns from "node:dns";
 import { type TestContext, test } from "node:test";
-import { systemClock, yieldToEventLoop } from "../../clock.ts";
-import { type LookupCallback, SystemLookups } from "./system-lookup.ts";
+import { systemClock, yieldToEventLoop } from "../clock.ts";
+import { inProcessResolver } from "./resolver.ts";
+import { type LookupCallback, SharedLookups } from "./shared-lookups.ts";
 
 /** Replaces getaddrinfo with calls that end when the test says so. */
-function setUp(t: TestContext) {
+function setUp(t: TestContext, callsMax = inProcessResolver.callsMax) {
   const running: [name: string, callback: LookupCallback][] = [];
   t.mock.method(dns, "lookup", (name: string, _: unknown, callback: LookupCallback) =>
     running.push([name, callback]),
   );
   let nowMs = 0;
-  const lookups = new SystemLookups({ ...systemClock, monotonicMs: () => nowMs });
+  const lookups = new SharedLookups(
+    { ...inProcessResolver, callsMax },
+    { ...systemClock, monotonicMs: () => nowMs },
+  );
   const answered: string[] = [];
   return {
     answered,
@@ -40,15 +44,34 @@ test("equal lookups share a call, and a canceled one gets no answer", async (t) 
 
 test("slow names take turns until they are fast again, and others do not wait", async (t) => {
   const { ask, finish } = setUp(t);
-  for (const name of ["a", "b", "c"]) ask(name);
-  assert.equal(await finish(1_000), "a b c");
+  for (const name of ["a", "b", "c"]) {
+    ask(name);
+    assert.equal(await finish(1_000), name);
+  }
   ask("a");
   ask("b").cancel();
   ask("c");
   ask("fast");
-  assert.equal(await finish(999), "fast a");
+  assert.equal(await finish(999), "a fast");
   assert.equal(await finish(1_000), "c");
   for (const name of ["b", "c", "a"]) ask(name);
-  assert.equal(await finish(0), "a b");
+  assert.equal(await finish(0), "b a");
   assert.equal(await finish(0), "c");
+});
+
+test("a name that has only waited for a thread does not count as slow", async (t) => {
+  const { ask, finish } = setUp(t);
+  for (const expected of ["a b live", "a live"]) {
+    for (const name of ["a", "b", "live"]) ask(name);
+    assert.equal(await finish(1_000), expected);
+  }
+});
+
+test("slow names get half of the calls of a larger resolver", async (t) => {
+  const { ask, finish } = setUp(t, 4);
+  for (const name of ["a", "b", "c"]) ask(name);
+  assert.equal(await finish(1_000), "a b c");
+  for (const name of ["a", "b", "c", "fast"]) ask(name);
+  assert.equal(await finish(1_000), "a b fast");
+  assert.equal(await finish(1_000), "c");
 });
