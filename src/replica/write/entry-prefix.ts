@@ -33,7 +33,10 @@ export class EntryPrefix {
     return true;
   }
 
-  /** Adds the memory limits and the subscriber counts that last until the end of the entry. The write must follow directly. */
+  /**
+   * Adds the memory limits and the subscriber counts that last until the end of the entry. The write must follow directly,
+   * even if they fill the batch, because they would fill the next one too. So check the queue's capacity first.
+   */
   addSettings(
     request: Pick<Request, "command" | "args" | "origin">,
     quorum: number,

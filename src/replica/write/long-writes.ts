@@ -187,10 +187,14 @@ class LongWrite implements Origin {
       else queue.held.add(this);
       return;
     }
+    if (!queue.accepts(quorum)) {
+      queue.held.add(this);
+      return;
+    }
     entryPrefix.addSettings({ command: this.#command, args: this.#args, origin: this.#origin }, quorum, true);
     const join = joinCommand(id, this.#args, index);
     const pages = maxPagesOf(index === 0 ? this.#args : join);
-    if (!this.#offer(join, this.#db, this.#origin, pages)) return;
+    queue.addWrite(join, this.#db, this.#origin, quorum, pages);
     this.#phase = "over";
     this.#onEnd();
   }

@@ -11,7 +11,6 @@ import type { WriteQueue } from "./write-queue.ts";
  * Must be called directly before a write is queued. If it runs a script, puts the script's memory limits into the
  * same log entry: the pages that `Executor.hasRoomFor` has assumed while page numbers are scarce, and the growth
  * that maxmemory allows. A write that copies stored data or may grow a Bloom filter, or XREADGROUP without COUNT, gets only the growth limit.
- * A queue that has no capacity for a limit has none for the write either.
  */
 export function limitScripts(
   { executor, growthLimit, version }: Engine,
@@ -38,14 +37,10 @@ export function limitScripts(
       hasScript ||= executor.table.commandsById[each.id]?.allocates === "script";
     });
   if (!hasScript && !dependsOnData) return;
-  if (limitsPages && hasScript)
-    open.limitsScripts = queue.offer(
-      encodeCall(["KVORUM", "SCRIPTPAGES", pages]),
-      0,
-      noOrigin,
-      quorum,
-      pages,
-    );
+  if (limitsPages && hasScript) {
+    queue.addWrite(encodeCall(["KVORUM", "SCRIPTPAGES", pages]), 0, noOrigin, quorum, pages);
+    open.limitsScripts = true;
+  }
   if (!limitsGrowth) return;
   const roomBytes = rulesAt(version).bloomFilters ? scriptMemory.cacheRoomBytes?.() : undefined;
   const totals = [...scriptMemory.allowance(), ...(roomBytes === undefined ? [] : [roomBytes])].map(
@@ -53,6 +48,6 @@ export function limitScripts(
   );
   const logged = open.growthLimits;
   if (logged?.length === totals.length && totals.every((total, i) => total === logged[i])) return;
-  if (queue.offer(encodeCall(["KVORUM", "SCRIPTGROWTH", ...totals.map(String)]), 0, noOrigin, quorum, 0))
-    open.growthLimits = totals;
+  queue.addWrite(encodeCall(["KVORUM", "SCRIPTGROWTH", ...totals.map(String)]), 0, noOrigin, quorum, 0);
+  open.growthLimits = totals;
 }

@@ -91,7 +91,8 @@ export class SubscriberUpdates {
 export function selectCounts({ subscribers, rules }: Engine, queue: WriteQueue, quorum: number): void {
   if (queue.open.selectsCounts || subscribers.live?.isEmpty !== false || !rules.subscribersInScripts) return;
   const args = encodeCall(["KVORUM", "SUBSCRIBERS", subscribers.ownNumber]);
-  queue.open.selectsCounts = queue.offer(args, 0, noOrigin, quorum, 0);
+  queue.addWrite(args, 0, noOrigin, quorum, 0);
+  queue.open.selectsCounts = true;
 }
 
 const pubsubNames = /publish|pubsub/i;

@@ -127,9 +127,9 @@ export class Writes {
         split,
         wanted,
       );
-    if (mayBeSlow) this.#entryPrefix.addSettings(request, wanted, signature !== undefined);
-    // If the prefix has filled the batch, it may be incomplete. Retry with the next batch.
+    // The changes may have filled the batch.
     if (!this.#queue.accepts(wanted)) return HOLD;
+    if (mayBeSlow) this.#entryPrefix.addSettings(request, wanted, signature !== undefined);
     this.#reads.moveToBatch(origin);
     this.#queue.addWrite(logged, db, origin, wanted, isBlocking ? pagesPerWait : undefined);
     if (signature !== undefined) this.#queue.addWork(signature);
