@@ -4,6 +4,7 @@ import { Engine } from "../../src/engine/engine.ts";
 import { engineVersionMax } from "../../src/engine/version.ts";
 import { execute, itemOf } from "../../test/support/engine/costly-transactions.ts";
 import { lowerLimits } from "../../test/support/with-limits.ts";
+import { takeCensus } from "../checkers/census.ts";
 import { tooMuch } from "./collections.ts";
 import { drawLimits } from "./low-limits.ts";
 
@@ -19,6 +20,8 @@ test("`tooMuch` rolls a transaction back under all limits and engine versions", 
       const reply = execute(engine, itemOf([["SET", "k", "v"], tooMuch]));
       assert.match(reply, /^-EXECABORT .*TOO_LARGE the script takes longer/, `${seed}, version ${version}`);
       assert.equal(engine.revision, 0);
+      const census = takeCensus([engine.budget], (value) => value === engine);
+      assert.equal(census.has("TransactionBudget.aborted"), false);
     }
   }
 });

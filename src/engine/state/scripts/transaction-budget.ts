@@ -54,7 +54,7 @@ export class TransactionBudget {
   #writeStepsLeft = 0;
   /** The steps that the writes of all further scripts of this log entry may take. See `limitScriptPages`. */
   pageStepsLeft: number = Number.POSITIVE_INFINITY;
-  /** The name and the budget of the script that was aborted. */
+  /** The name and the budget of the script that was aborted, until `recordAbort`. */
   #aborted: readonly [name: string, steps: number] | undefined;
   /**
    * The scripts and libraries that the transaction has used recently, and their size. The first is kept apart,
@@ -213,11 +213,13 @@ export class TransactionBudget {
    * limit is so low that no client can block the cluster for long. Returns the steps to charge to the log entry.
    */
   recordAbort(out: ReplyWriter): number {
+    const aborted = this.#aborted;
+    this.#aborted = undefined;
     // A full store is not the script's fault, and its client must learn of it without delay.
     if ([overGrowthLimit, overCopyLimit, overMaxmemory].includes(this.error)) return 0;
     const time = this.#time;
     if (time.isLegacy) {
-      if (this.#aborted !== undefined) time.penalize(...this.#aborted, this.#now, this.#isRead);
+      if (aborted !== undefined) time.penalize(...aborted, this.#now, this.#isRead);
     } else if (time.limitMs * stepsPerMs > limits.transactionWorkMin) {
       time.recordAbort(this.#now, this.#isRead);
       out.observer?.onBudgetExceeded();
