@@ -2,6 +2,7 @@ import { type Address, isWildcardHost } from "../base/address.ts";
 import { noEviction } from "../engine/state/eviction/policy.ts";
 import { formerPeerPortFor, peerPortFor } from "../peers/member-metadata.ts";
 import { isS3, s3AccessOf } from "../platform/s3/location.ts";
+import { foreignDataRefusals } from "../settings/foreign/foreign-data.ts";
 import { type ConfigInput, readSettings, type StartupValues } from "../settings/read-settings.ts";
 import { formatValue, type SettingValues, settings } from "../settings/table.ts";
 import { parseNodeList } from "../settings/types.ts";
@@ -19,7 +20,7 @@ export interface EffectiveSetting {
 export interface ConfigReading {
   readonly config: NodeConfig;
   readonly settings: readonly EffectiveSetting[];
-  /** Reasons not to start a node: settings that are valid alone, but unsafe or impossible together. */
+  /** Reasons not to start a node: settings that are valid alone, but unsafe or impossible together, and data of Redis or etcd. */
   readonly refusals: readonly string[];
   /** Likely mistakes that do not prevent a node from starting. */
   readonly warnings: readonly string[];
@@ -32,14 +33,15 @@ export interface ConfigReading {
  * ConfigError that lists all invalid values.
  */
 export function readConfig(input: ConfigInput): ConfigReading {
-  const { values, sources, warnings, notes } = readSettings(input);
+  const { values, sources, warnings, notes, foreignDirectories } = readSettings(input);
   const config = toConfig(values, sources, input.environment);
   const effective = settings.map((setting): EffectiveSetting => {
     const { name, key, isSecret } = setting;
     const value = formatValue(setting, values[key], "start");
     return { name, value: isSecret && value !== "" ? "(hidden)" : value, source: sources[name]! };
   });
-  return { config, settings: effective, refusals: refusalsOf(config), warnings, notes };
+  const refusals = [...refusalsOf(config), ...foreignDataRefusals(foreignDirectories, config)];
+  return { config, settings: effective, refusals, warnings, notes };
 }
 
 function toConfig(

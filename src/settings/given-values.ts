@@ -17,12 +17,24 @@ export interface Given extends Origin {
   readonly value: unknown;
 }
 
+/** A directory in which Redis or etcd would have its data. */
+export interface ForeignDirectory {
+  readonly program: "Redis" | "etcd";
+  readonly path: string;
+  /** The files and subdirectories with data, in the order in which the program would load them. */
+  readonly names: readonly string[];
+  /** The flag that selects another directory. */
+  readonly flag: string;
+}
+
 /** Collects the value with the highest precedence for each setting, and the messages for the operator. */
 export class GivenValues {
   /** Reasons why the node must not start. */
   readonly problems: string[] = [];
   /** Likely mistakes, and options of Redis or etcd whose effect is missing. */
   readonly warnings: string[] = [];
+  /** Where Redis or etcd would have their data, according to their options. */
+  readonly foreignDirectories: ForeignDirectory[] = [];
   readonly #values = new Map<string, Given>();
   /** Maps the text of each note to the options that it is about. */
   readonly #notes = new Map<string, Set<string>>();

@@ -14,7 +14,7 @@ import { implyEtcdDefaults, translateEtcd } from "./foreign/etcd.ts";
 import { etcdVariables } from "./foreign/etcd-variables.ts";
 import { isRedisDirective, translateRedis } from "./foreign/redis.ts";
 import { applyListenDirectives } from "./foreign/redis-listen.ts";
-import { type Given, GivenValues, ranks } from "./given-values.ts";
+import { type ForeignDirectory, type Given, GivenValues, ranks } from "./given-values.ts";
 import { ignoredVariables } from "./ignored-variables.ts";
 import { settingForForeignName, unknownSettingHint } from "./suggestions.ts";
 import { allSettings, defaults, type Setting, type SettingValues, settings } from "./table.ts";
@@ -47,6 +47,7 @@ export interface StartupSettings {
   readonly warnings: readonly string[];
   /** What became of the options of Redis and etcd that were not applied as written. They need no action. */
   readonly notes: readonly string[];
+  readonly foreignDirectories: readonly ForeignDirectory[];
 }
 
 /** The environment variable that names the configuration file if `--config` is not given. */
@@ -100,6 +101,7 @@ export function readSettings(input: ConfigInput): StartupSettings {
     sources: Object.fromEntries(settings.map(({ name }) => [name, given.get(name)?.source ?? "default"])),
     warnings: ignored === undefined ? given.warnings : [...given.warnings, ignored],
     notes: given.notes,
+    foreignDirectories: given.foreignDirectories,
   };
 }
 

@@ -145,14 +145,12 @@ test("a file may be the first argument, as for redis-server", async (t) => {
 
 test("flags that kvorum shares with redis-server may be written as for redis-server", async (t) => {
   using folder = new TemporaryFolder();
-  writeFileSync(join(folder.path, "dump.rdb"), "");
   const port = await reservePort();
   const flags = `--supervised systemd --daemonize no --port ${port} --client-output-buffer-limit pubsub 1 2 3
     --latency-tracking-info-percentiles 50 99 --client-output-buffer-limit normal 4 5 6`;
   const node = startKvorum(["start", ...flags.split(/\s+/)], { directory: folder.path });
   t.after(() => node.process.kill("SIGKILL"));
   await node.sees(/serves on/);
-  await node.sees(/does not load .\/dump.rdb, and starts empty/, "stderr");
   await using client = await RawClient.connect(port);
   const setting = async (name: string): Promise<string> =>
     ((await client.call("CONFIG", "GET", name)) as string[])[1]!;

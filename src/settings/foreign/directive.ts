@@ -136,35 +136,11 @@ export class Translation {
     this.given.problems.push(`${name} (${source}): ${problem}`);
   }
 
-  /**
-   * Sets the data directory, unless the node is in-memory. Warns if it contains one of the `foreignFiles` and
-   * no data of kvorum yet, because the node will then start empty. `data` is where kvorum's files go.
-   */
-  applyDirectory(
-    option: Option,
-    foreignFiles: readonly string[],
-    advice: string,
-    data: string = option.value,
-  ): void {
+  /** Sets the data directory, unless the node is in-memory. */
+  applyDirectory(option: Option | undefined, data: string | undefined = option?.value): void {
     if (this.given.isOn("memory", "cache"))
       this.report(option, unneeded("the node keeps its data in memory"));
     else this.apply(option, "data", data);
-    this.warnOfForeignData(option.value, foreignFiles, advice, data, `${option.name} (${option.source}): `);
-  }
-
-  /** Warns if `directory` contains one of the `foreignFiles`, and the node has no data yet. */
-  warnOfForeignData(
-    directory: string,
-    foreignFiles: readonly string[],
-    advice: string,
-    data: string,
-    prefix: string = "",
-  ): void {
-    const found = foreignFiles.find((name) => systemFiles.exists(`${directory}/${name}`));
-    if (found !== undefined && !hasNodeData(String(this.given.get("data")?.value ?? data)))
-      this.given.warnings.push(
-        `${prefix}kvorum does not load ${directory}/${found}, and starts empty; ${advice}`,
-      );
   }
 
   /** Reports the remaining options according to `rules`. Returns the names for which there is no rule. */

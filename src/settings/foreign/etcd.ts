@@ -16,6 +16,7 @@ import {
   unneeded,
 } from "./directive.ts";
 import { etcdRules } from "./etcd-rules.ts";
+import { etcdFileNames } from "./foreign-data.ts";
 
 /** The options of etcd that are translated, each with the setting that it affects. */
 export const etcdCounterparts: ReadonlyMap<string, string> = new Map([
@@ -66,15 +67,14 @@ export function translateEtcd(directives: readonly Directive[], given: GivenValu
     given,
   );
   const take = (name: string): Option | undefined => takeSet(t, name);
-  t.apply(take("name"), "id");
+  const [member, directory] = [take("name"), take("data-dir")];
+  t.apply(member, "id");
   t.apply(take("election-timeout"), "election-timeout");
-  const directory = take("data-dir");
-  if (directory !== undefined)
-    t.applyDirectory(
-      directory,
-      ["member"],
-      "copy the keys from a running etcd with `kvorum import etcd://HOST:PORT`",
-    );
+  t.applyDirectory(directory);
+  if (directives.length > 0 && !given.isOn("memory", "cache")) {
+    const path = directory?.value ?? `${member?.value ?? "default"}.etcd`;
+    given.foreignDirectories.push({ program: "etcd", path, names: etcdFileNames, flag: "--data-dir" });
+  }
   const client = takeClientUrls(t);
   const [peer, metrics] = ["listen-peer-urls", "listen-metrics-urls"].map(take);
   for (const urls of [client, peer, metrics]) if (urls !== undefined) applyListenUrls(t, urls);

@@ -15,6 +15,7 @@ import {
   unapplied,
   unneeded,
 } from "./directive.ts";
+import { redisFileNames } from "./foreign-data.ts";
 import { translateRenames } from "./redis-renames.ts";
 import { redisRules } from "./redis-rules.ts";
 
@@ -246,6 +247,12 @@ function translatePersistence(t: Translation, directives: readonly Directive[]):
   // The stock file says "./", and the default keeps kvorum's files together in a subdirectory of that.
   const isDefault = directory === undefined || /^\.\/?$/.test(directory.value);
   const data = isDefault ? `kvorum-data/${given.get("id")?.value ?? "n1"}` : directory.value;
+  if (directives.length > 0 && !given.isOn("memory", "cache")) {
+    const nameOf = (name: keyof typeof redisFileNames): string => lastValue(name) ?? redisFileNames[name];
+    const [aof, rdb] = [[nameOf("appenddirname"), nameOf("appendfilename")], nameOf("dbfilename")];
+    const names = appendonly?.value === "yes" ? [...aof, rdb] : [rdb, ...aof];
+    given.foreignDirectories.push({ program: "Redis", path: directory?.value ?? ".", names, flag: "--dir" });
+  }
   const needsDisk = given.isClustered || given.has("data", "fsync", "backup-dir") || hasNodeData(data);
   if (lastValue("save") === "" && appendonly?.value !== "yes" && !needsDisk) {
     const save = directives.findLast(({ name }) => name === "save")!;
@@ -260,12 +267,5 @@ function translatePersistence(t: Translation, directives: readonly Directive[]):
   else if (given.isOn("cluster", "join"))
     t.report(fsync, unneeded("the voters of a cluster sync every write"));
   else t.apply(fsync, "fsync");
-  const files = [
-    lastValue("appenddirname") ?? "appendonlydir",
-    lastValue("appendfilename") ?? "appendonly.aof",
-    lastValue("dbfilename") ?? "dump.rdb",
-  ];
-  const advice = "copy its keys with `kvorum import`";
-  if (directory !== undefined) t.applyDirectory(directory, files, advice, data);
-  else if (directives.length > 0) t.warnOfForeignData(".", files, advice, data);
+  t.applyDirectory(directory, data);
 }
