@@ -65,6 +65,7 @@ test("the guide's ACL rule allows everything that a producer, a worker and an op
   assert.ok(await jobs.cancel(later));
   await until(async () => (await client.get("mails:sent")) === "1");
   await admin.call("XGROUP", "DESTROY", "mails", "retired");
-  await until(async () => (await jobs.size()) === 0);
+  await client.call("XTRIM", "mails", "MAXLEN", "0", "ACKED");
+  assert.equal(await jobs.size(), 0);
   assert.deepEqual(await admin.call("ACL", "LOG"), []);
 });

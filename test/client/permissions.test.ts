@@ -147,7 +147,7 @@ test("heartbeats need no permission", async () => {
 });
 
 test("a worker that lacks a permission for later takes no job and creates no group", async () => {
-  for (const lack of ["-time", "-xackdel", "-xdelex", "-zadd", "-xgroup|delconsumer", "resetkeys ~app:q"]) {
+  for (const lack of ["-time", "-xackdel", "-zadd", "-xgroup|delconsumer", "resetkeys ~app:q"]) {
     await using run = await start(`+@all ~app:* ${lack}`);
     await run.admin.jobs("app:q").add("job");
     await assert.rejects(

@@ -187,20 +187,34 @@ test("retry works while another group still needs the job, and keeps a letter th
   assert.equal(await run.jobs.deadLetters.size(), 2);
 });
 
-test("the jobs that only a destroyed group has needed are deleted", async () => {
+test("a worker keeps the entries that its group has skipped", async () => {
+  for (const lines of [["CREATE jobs g $"], ["CREATE jobs g 0", "SETID jobs g $"]]) {
+    await using run = await VirtualJobs.start("old", "older");
+    for (const line of lines) await run.call(`XGROUP ${line}`);
+    await run.jobs.add("new");
+    run.startWorker();
+    await run.pass(3_000);
+    assert.deepEqual([run.attempts, await run.jobs.size()], [["new#1 at 0"], 2]);
+    await run.call("XGROUP SETID jobs g 0");
+    await run.pass(1_100);
+    assert.deepEqual([run.attempts.length, await run.jobs.size()], [3, 0]);
+  }
+});
+
+test("XTRIM with ACKED deletes the jobs that only a destroyed group has needed", async () => {
   await using run = await VirtualJobs.start();
   await run.call("XGROUP CREATE jobs retired 0 MKSTREAM");
   await run.jobs.add("later", { delay: 60_000 });
   await Promise.all(Array.from({ length: 600 }, (_, i) => run.jobs.add(i)));
-  run.startWorker(undefined, { concurrency: 100 });
+  const worker = run.startWorker(undefined, { concurrency: 100 });
   await run.pass(2_000);
-  assert.deepEqual([run.attempts.length, await run.jobs.size()], [600, 601]);
+  worker.stop();
+  await run.pass(100);
+  await run.jobs.add("waiting");
   await run.call("XGROUP DESTROY jobs retired");
-  await run.pass(1_100);
-  assert.deepEqual([await run.jobs.size(), await countsOf(run)], [1, "0 1 0 0"]);
-  const requests = run.timesOf("deleteFinished").length;
-  await run.pass(3_000);
-  assert.equal(run.timesOf("deleteFinished").length, requests);
+  assert.deepEqual([run.attempts.length, await run.jobs.size()], [600, 602]);
+  await run.call("XTRIM jobs MAXLEN 0 ACKED");
+  assert.deepEqual([await run.jobs.size(), await countsOf(run)], [2, "1 1 0 0"]);
 });
 
 test("a run of delayed jobs is scheduled in batches, and the due jobs after it keep their order", async () => {

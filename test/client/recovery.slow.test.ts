@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { Consumer } from "../../src/client/coordination/consumer.ts";
 import { GroupMember } from "../../src/client/coordination/group-member.ts";
 import { KvClientError } from "../../src/client/errors.ts";
-import { Maintenance } from "../../src/client/jobs/maintenance.ts";
+import { EvictionWarning } from "../../src/client/jobs/eviction-warning.ts";
 import { RefusedJobs } from "../../src/client/jobs/refused-jobs.ts";
 import { type Fault, failWith, VirtualJobs } from "./virtual-jobs.ts";
 
@@ -169,17 +169,13 @@ test("the probe decides whether the store has caused a handler's error, and is r
   assert.doesNotMatch(String(await run.call("INFO errorstats")), /WRONGTYPE/);
 });
 
-test("maintenance continues where it has stopped, and repeats a rejected request only if it may succeed", async () => {
-  await using run = await VirtualJobs.start("a whole page".repeat(90_000), "finished");
-  for (const line of ["CREATE jobs other 0", "CREATE jobs g $"]) await run.call(`XGROUP ${line}`);
-  await run.call("XREADGROUP GROUP other c COUNT 1 STREAMS jobs >");
-  await run.call("XGROUP SETID jobs other $");
-  const maintenance = new Maintenance(run.coordinator, memberOf(run));
-  Object.assign(run.faults, { HELLO: [outage, denied], deleteFinished: [denied] });
-  for (const ms of [59_900, 150, 400, 150, 0]) {
-    for (let i = 0; i < 2; i++) maintenance.afterPoll(true);
-    await run.pass(ms);
+test("the request for the eviction policy is repeated only if it may succeed", async () => {
+  await using run = await VirtualJobs.start();
+  const warning = new EvictionWarning(run.coordinator, "g");
+  run.faults.HELLO = [outage, denied];
+  for (let poll = 0; poll < 3; poll++) {
+    for (let i = 0; i < 2; i++) void warning.check();
+    await run.pass(100);
   }
-  assert.deepEqual(run.timesOf("HELLO"), [0, 59_900]);
-  assert.deepEqual([run.timesOf("deleteFinished"), await run.jobs.size()], [[0, 60_050, 60_600, 60_600], 1]);
+  assert.deepEqual(run.timesOf("HELLO"), [0, 100]);
 });

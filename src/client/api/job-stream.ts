@@ -59,7 +59,7 @@ export class JobStream<T> extends Collection {
     return this.run("write", "XADD", ["*", ...fields], String, options, optionsOfJob);
   }
 
-  /** The number of jobs that are waiting, delayed or running. */
+  /** The number of jobs in the stream, which includes those that are delayed or running. */
   size(options?: OperationOptions): Promise<number> {
     return this.run("read", "XLEN", [], whole, options);
   }

@@ -55,10 +55,10 @@ class Group {
     return this.store.run("EVAL", source, ...keys, "g", "me", takeOverMs, ...args).replaceAll('"', "");
   }
 
-  /** Executes `claimJobs` with three attempts per job. Omits the last two flags, which the tests of workers cover. */
+  /** Executes `claimJobs` with three attempts per job. Omits the last flag, which the tests of workers cover. */
   claim({ wanted = 10, seeksOverdue = 1, acceptsLast = 1, running = [] as string[] } = {}): string {
     return this.run(claimJobs, wanted, 3, seeksOverdue, acceptsLast, readAheadMax, ...running).replace(
-      /, \d, \d]$/,
+      /, \d]$/,
       "]",
     );
   }

@@ -1,6 +1,6 @@
 import { acknowledgeJobIfWritableSource, acknowledgeJobSource } from "../../protocol/job-scripts.ts";
 import { Script } from "../api/script.ts";
-import { entryFunctions, queueFunctions } from "../jobs/queue-scripts.ts";
+import { entryFunctions } from "../jobs/queue-scripts.ts";
 
 // The Lua scripts of stream consumers. The group's pending entries list is the only record of who holds an
 // entry, and its delivery count is the number of the attempt. An entry that no worker holds belongs to one of
@@ -43,8 +43,7 @@ export const findDenied: Script<string | null> = new Script(`${member}
 local needed = { { 'XPENDING', stream, group }, { 'XCLAIM', stream, group, me, 0, 0 }, { 'XGROUP', 'DELCONSUMER', stream, group, me } }
 if #KEYS > 1 then
   needed = { { 'TIME' }, { 'XREADGROUP', 'GROUP', group, me, 'STREAMS', stream, '>' }, { 'XRANGE', stream, '-', '+' },
-    { 'XLEN', stream }, { 'XINFO', 'CONSUMERS', stream, group }, { 'XINFO', 'GROUPS', stream },
-    { 'XACKDEL', stream, group, 'IDS', 1, 0 }, { 'XDELEX', stream, 'IDS', 1, 0 }, { 'XADD', KEYS[3], '*', '', '' },
+    { 'XINFO', 'CONSUMERS', stream, group }, { 'XACKDEL', stream, group, 'IDS', 1, 0 }, { 'XADD', KEYS[3], '*', '', '' },
     { 'ZADD', KEYS[2], 0, '' }, { 'ZREM', KEYS[2], '' }, { 'ZRANGE', KEYS[2], 0, 0 }, { 'ZRANGEBYSCORE', KEYS[2], 0, 0 },
     unpack(needed) }
 end
@@ -106,21 +105,6 @@ local function deadLetter(id, attempts, ...)
   addDeadLetter(id, field(entry, 'payload') or cjson.encode(entry[2]), attempts, ...)
   redis.call('XACKDEL', stream, group, 'ACKED', 'IDS', 1, id)
 end`;
-
-/**
- * Examines a page of the entries after the ID ARGV[4] that all groups have received, and deletes those that none has
- * pending. Returns the ID after which to continue, or "" at the end, and the number of deleted entries.
- */
-export const deleteFinished: Script<[cursor: string, deleted: number]> = new Script(`${queueFunctions}
-local stream, ids, deleted, last = KEYS[1], {}, 0, nil
-for _, group in ipairs(groupsOf(stream)) do
-  if not last or isAfter(last, group.lastId) then last = group.lastId end
-end
-local cursor = last and scan(stream, ARGV[4], last, 256, function(entry) ids[#ids + 1] = entry[1] end) or ''
-for _, result in ipairs(#ids > 0 and redis.call('XDELEX', stream, 'ACKED', 'IDS', #ids, unpack(ids)) or {}) do
-  if result == 1 then deleted = deleted + 1 end
-end
-return { cursor, deleted }`);
 
 /**
  * Records a failed attempt, unless another worker has taken the job over. The arguments are the job's ID, the

@@ -72,15 +72,13 @@ end`;
 /**
  * Claims jobs in this order: overdue, returned, due and new ones. It moves new jobs with a delay to the
  * schedule, and examines a bounded number of entries, fewer if they are large. The result is the jobs, the
- * milliseconds until it should be executed again, whether more jobs may be overdue, whether any are refused, and whether
- * `deleteFinished` may find some.
+ * milliseconds until it should be executed again, whether more jobs may be overdue, and whether any are refused.
  *
  * The arguments are the number of jobs wanted, the number of attempts allowed, whether to look for overdue jobs,
  * whether the worker accepts the last attempt of one, the entries to read ahead, and the IDs of the worker's running jobs.
  */
-export const claimJobs: Script<
-  [jobs: Delivery[], waitMs: number, hasOverdue: 0 | 1, hasRefused: 0 | 1, mayHaveFinished: 0 | 1]
-> = new Script(`${claiming}${scheduling}${unpacking}
+export const claimJobs: Script<[jobs: Delivery[], waitMs: number, hasOverdue: 0 | 1, hasRefused: 0 | 1]> =
+  new Script(`${claiming}${scheduling}${unpacking}
 -- Fails with NOGROUP before XINFO can fail with another error.
 pendingOf(me, 1)
 unpackBundles()
@@ -103,8 +101,6 @@ while room() > 0 do
   if not read or #read[1][2] == 0 then break end
   batch = takeNew(read[1][2]) and math.min(2 * batch, readAhead) or 1
 end
-local mayHaveFinished = (seeksOverdue or room() > 0)
-  and (tonumber(redis.pcall('XLEN', stream)) or 0) > redis.call('XPENDING', stream, group)[1]
 local due = room() == 0 and now or redis.call('ZRANGE', schedule, 0, 0, 'WITHSCORES')[2] or math.huge
 local waitMs = math.min(math.max(due - now, 0), takeOver / 2)
-return { jobs, waitMs, hasOverdue and 1 or 0, #pendingOf(refused, 1), mayHaveFinished and 1 or 0 }`);
+return { jobs, waitMs, hasOverdue and 1 or 0, #pendingOf(refused, 1) }`);

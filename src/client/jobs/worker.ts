@@ -14,9 +14,9 @@ import { type Coordinator, either } from "../coordination/keys.ts";
 import { KvClientError } from "../errors.ts";
 import { wrongOption } from "../options/option-names.ts";
 import { claimJobs, type Delivery, readAheadMax } from "./claim-script.ts";
+import { EvictionWarning } from "./eviction-warning.ts";
 import { describeFailure } from "./failure.ts";
 import { type Job, JobFinisher, type JobWrites } from "./job.ts";
-import { Maintenance } from "./maintenance.ts";
 import { invalidPayload } from "./queue-scripts.ts";
 import { RefusedJobs } from "./refused-jobs.ts";
 
@@ -62,7 +62,7 @@ export class Worker<T> {
   readonly #member: GroupMember;
   readonly #finisher: JobFinisher;
   readonly #refused: RefusedJobs;
-  readonly #maintenance: Maintenance;
+  readonly #evictionWarning: EvictionWarning;
   /** The group's schedule and the dead-letter stream. */
   readonly #keys: readonly Key[];
   readonly #handler: JobHandler<T>;
@@ -110,7 +110,7 @@ export class Worker<T> {
     this.#finisher = new JobFinisher(client, stream, group);
     this.#keys = [scheduleKey(this.#member.stream, group), deadLetterKey(this.#member.stream)];
     this.#refused = new RefusedJobs(client, this.#member, this.#keys);
-    this.#maintenance = new Maintenance(client, this.#member);
+    this.#evictionWarning = new EvictionWarning(client, group);
     this.#handler = handler;
     this.#onError = onError;
     this.#concurrency = concurrency;
@@ -211,7 +211,7 @@ export class Worker<T> {
     this.#nextPollMs = this.#client.monotonicMs() + pollMs;
     // This is set first, so that a jump of the clock during the request can reset it.
     if (seeksOverdue) this.#nextScanMs = this.#client.monotonicMs() + member.takeOverMs / 2;
-    const [jobs, waitMs, hasOverdue, hasRefused, mayHaveFinished] = await claim(readAheadMax)
+    const [jobs, waitMs, hasOverdue, hasRefused] = await claim(readAheadMax)
       // A batch of large jobs may exceed the memory of a script, which is then rolled back.
       .catch((error: KvClientError) => (error.code === "TOO_LARGE" ? claim(1) : Promise.reject(error)))
       .catch((error: unknown) => {
@@ -219,7 +219,7 @@ export class Worker<T> {
         throw error;
       });
     this.#refused.update(hasRefused === 1);
-    this.#maintenance.afterPoll(mayHaveFinished === 1);
+    void this.#evictionWarning.check();
     this.#pollWithin(waitMs);
     if (seeksOverdue && hasOverdue) this.#nextScanMs = 0;
     return jobs;
