@@ -43,7 +43,7 @@ import type { EngineSettings } from "./settings/engine-settings.ts";
 import type { EtcdDatabase } from "./settings/etcd-database.ts";
 import type { MemoryReport } from "./settings/memory-report.ts";
 import type { ReplicatedSettings } from "./settings/replicated-settings.ts";
-import type { ShardDirectory, SharedState, VoterShortage } from "./shards.ts";
+import type { PartialReplica, ShardDirectory, SharedState, VoterShortage } from "./shards.ts";
 import type { Shutdown } from "./shutdown.ts";
 import type { CommandLogs } from "./stats/command-log.ts";
 import type { LatencyMonitor } from "./stats/latency.ts";
@@ -189,6 +189,8 @@ export interface Shards {
   readonly controller: {
     /** Returns the shards that lack voters. Only the leader of shard 0 reports any. */
     voterShortages(): readonly VoterShortage[];
+    /** Returns the machines whose read replicas have only part of the keys. Only the leader of shard 0 reports any. */
+    partialReplicas(): readonly PartialReplica[];
     /** Records that an operator removes a member. Resolves with whether a rebalance has removed it already. */
     releaseMachine(machine: string): Promise<boolean>;
   };

@@ -10,6 +10,17 @@ export interface VoterShortage {
   readonly intended: number;
 }
 
+/** A machine that has read replicas of only some shards. */
+export interface PartialReplica {
+  readonly machine: string;
+  /** For each other shard, the ID that its replica needs, and the client address of a member. */
+  readonly missing: readonly {
+    readonly shard: number;
+    readonly id: string;
+    readonly client: string | undefined;
+  }[];
+}
+
 /** Keeps the users, settings and functions of all shards equal. src/shards/shared/state implements this. */
 export interface SharedState {
   /** At a leader, what has differed from shard 0 for longer than a copy takes, with the cause. */

@@ -57,6 +57,12 @@ class Regions implements AsyncDisposable {
     return stdout;
   }
 
+  /** Resolves with the output of a command that may fail. */
+  async attempt(line: string): Promise<string> {
+    const { code, stdout, stderr } = await runKvorum(this.#local(line).split(" "), this.#options);
+    return `${stdout}${stderr}exit code ${code}`;
+  }
+
   async call(host: string, words: readonly string[], port: number = 6379): Promise<Reply> {
     await using client = await RawClient.connect(port, this.#local(host));
     await client.call("AUTH", password);
@@ -152,3 +158,26 @@ for (const [title, lost] of [
     await regions.stop("n1", "n2", "n3", "s1");
     assert.deepEqual(await regions.increment("10.1.0.2"), [2, 2]);
   });
+
+test("a split is refused for a standby, and the check fails until it has a replica of each shard", async () => {
+  await using regions = new Regions();
+  const untilCheck = (pattern: RegExp): Promise<void> =>
+    until(async () => pattern.test(await regions.attempt(`status --check -c ${primary}:6379`)), 200);
+  const refusal = /read replica s1 would not follow.*--force.*replica s1\.1 .*member remove s1 /;
+  await regions.run(`start --id n1 --listen ${primary}:6379 --shards 1`);
+  await regions.follow("Start the standby");
+  for (const flags of ["", " --dry-run"])
+    assert.match(await regions.attempt(`shard split -c ${primary}:6379${flags}`), refusal);
+  await regions.stop("n1");
+  await regions.run(`start --id n1 --listen ${primary}:6379 --shards 2`);
+  await regions.nodes.get("n1")!.sees(refusal, "stderr");
+
+  await regions.run(`shard split --force -c ${primary}:6379`);
+  await untilCheck(/s1 has no replica of shard 1.*--id s1\.1 --replica-of \S+:6380.*exit code 1/s);
+  await regions.run(
+    `start --id s1.1 --listen ${standby}:6380 --data ./s1/shard-1 --replica-of ${primary}:6380`,
+  );
+  await untilCheck(/exit code 0/);
+  await regions.run(`start --id s2.1 --listen 10.1.0.2:6380 --replica-of ${primary}:6380`);
+  await untilCheck(/s2 has no replica of shard 0.*exit code 1/s);
+});

@@ -32,7 +32,10 @@ export function addShardCommand(program: Command): void {
   subcommand("split [shard]", "Move the upper half of a shard's slots to a new shard", splitHelp)
     .option("--at <SLOT>", "first slot of the new shard")
     .option("--dry-run", "only report what the split would break; exit with 1 if it would be refused")
-    .option("--force", "split even if recent commands would fail, or memory would not suffice")
+    .option(
+      "--force",
+      "split even if recent commands would fail, memory would not suffice, or a standby would lack keys",
+    )
     .action(split);
   subcommand("merge [shard]", "Move a shard's slots to its lower neighbor, and remove the shard", mergeHelp)
     .option("--force", "merge even if the memory may not suffice")

@@ -42,6 +42,7 @@ export class LocalAlarms {
       lostEntriesAlarm(server),
       shardAlarm(server),
       voterAlarm(server),
+      ...replicaAlarms(server),
       ...differenceAlarms(server),
       backupAlarm(server),
       archiveAlarm(server),
@@ -197,6 +198,18 @@ function voterAlarm(server: ServerContext): Alarm | undefined {
   const detail =
     "Fewer failures are tolerated than intended. Add a machine if necessary, and run kvorum shard rebalance. To accept fewer voters, add --voters.";
   return { severity: "warning", summary, detail };
+}
+
+function replicaAlarms({ shards }: ServerContext): Alarm[] {
+  return (shards?.controller.partialReplicas() ?? []).map(({ machine, missing }) => {
+    const numbers = missing.map(({ shard }) => shard).join(", ");
+    const flags = missing.map(({ id, client = "HOST:PORT" }) => `--id ${id} --replica-of ${client}`);
+    return {
+      severity: "warning",
+      summary: `${machine} has no replica of ${missing.length === 1 ? "shard" : "shards"} ${numbers}`,
+      detail: `As a standby, it has only part of the keys. Start a node with ${flags.join(", and one with ")}, or remove its replicas with kvorum member remove. See docs/operations/standby.md, "Shards".`,
+    };
+  });
 }
 
 function backupAlarm({ parts: { scheduledBackups } }: ServerContext): Alarm | undefined {

@@ -28,7 +28,7 @@ function admitSixth(bytes: number, isNew: boolean, wantedShards: number | undefi
   return admitSplit(
     parts,
     machines,
-    { parent: map[4]!, first: 13_653, machines: ["n1"], wantedShards },
+    { parent: map[4]!, first: 13_653, shard: 5, machines: ["n1"], replicas: [], wantedShards },
     false,
   );
 }

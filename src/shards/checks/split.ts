@@ -6,13 +6,17 @@ import { evenFirstSlot, type ShardInfo } from "../../protocol/shard-map.ts";
 import { refusalOf, type SplitReport } from "../../protocol/split-report.ts";
 import type { Machines } from "../control/machines.ts";
 import type { Cut } from "../control/placement.ts";
+import { memberIdOf } from "../control/reports.ts";
 import type { ShardParts } from "../parts.ts";
 import { checkCommands } from "./commands.ts";
 import { checkSplitMemory } from "./memory.ts";
 
 export interface ProposedSplit extends Cut {
-  /** The machines of the new shard. */
+  /** The number and the machines of the new shard. */
+  readonly shard: number;
   readonly machines: readonly string[];
+  /** The machines that have a read replica of the parent, and would get no member of the new shard. */
+  readonly replicas: readonly string[];
   /** The value of the `shards` setting, if it causes the split. */
   readonly wantedShards?: number | undefined;
 }
@@ -57,10 +61,21 @@ export async function reportOn(
     .map((id) => `${id} was drained, but would be used again, because too few other machines are up`);
   return {
     ...{ shard: parent.shard, first, last: parent.last, machines: split.machines.toSorted() },
-    problems: [...(obstacle === "" ? [] : [obstacle]), ...commands.problems, ...memory.problems],
+    problems: [
+      ...(obstacle === "" ? [] : [obstacle]),
+      ...commands.problems,
+      ...memory.problems,
+      ...split.replicas.map((machine) => replicaProblem(machine, split)),
+    ],
     notes: [...reuses, ...commands.notes, ...memory.notes],
     forcible: Number(isForcible(parts, obstacle)),
   };
+}
+
+function replicaProblem(machine: string, { parent, shard }: ProposedSplit): string {
+  const [present, needed] = [memberIdOf(machine, parent.shard), memberIdOf(machine, shard)];
+  const address = parent.members[0]?.client ?? "HOST:PORT";
+  return `The read replica ${present} would not follow the new shard, so as a standby it would lack the moved keys. Once no other problem is left, run kvorum shard split --force, and then start the replica ${needed} with --replica-of and the address of a member of shard ${shard}. Or run kvorum member remove ${present} -c ${address}`;
 }
 
 /** Throws KvorumError if a split would break something. */

@@ -6,7 +6,7 @@ import type { ReplyOf, RequestOf } from "../../peers/actions/table.ts";
 import { poll } from "../../platform/retry.ts";
 import { homeShard, type ShardInfo } from "../../protocol/shard-map.ts";
 import { refusalOf } from "../../protocol/split-report.ts";
-import type { VoterShortage } from "../../server/shards.ts";
+import type { PartialReplica, VoterShortage } from "../../server/shards.ts";
 import { checkMergeMemory, checkMoveMemory, splitOverrun } from "../checks/memory.ts";
 import { admitSplit, isInitialSplit, type ProposedSplit, reportOn } from "../checks/split.ts";
 import type { ShardParts } from "../parts.ts";
@@ -16,12 +16,14 @@ import { checkMerge, requestedPair } from "./merge.ts";
 import {
   type Cut,
   growthCut,
+  hasMember,
   machinesForSplit,
   nextShardNumber,
   requestedCut,
   votersOf,
 } from "./placement.ts";
 import { checkErased, planRebalance } from "./rebalance-plan.ts";
+import { partialReplicas, replicaMachines } from "./replicas.ts";
 import { OperationRunner } from "./runner.ts";
 import {
   ControlRecord,
@@ -144,6 +146,12 @@ export class Controller {
       .filter(({ voters }) => voters < intended);
   }
 
+  partialReplicas(): PartialReplica[] {
+    const { own, directory } = this.#parts;
+    if (!own.leads || !own.isCurrent || own.number !== homeShard || !own.state.isSharded) return [];
+    return partialReplicas(directory.map, this.#replicaMachines);
+  }
+
   async releaseMachine(id: string): Promise<boolean> {
     const { own } = this.#parts;
     return own.leads && own.isCurrent && own.number === homeShard && this.#machines.release(id);
@@ -152,6 +160,10 @@ export class Controller {
   /** The highest `shards` setting of the machines that are up. */
   get #highestSetting(): number {
     return Math.max(0, ...this.#machines.available.map((id) => this.#machines.get(id)!.shards));
+  }
+
+  get #replicaMachines(): string[] {
+    return replicaMachines(this.#parts, this.#machines, this.#record.read());
   }
 
   #activate(): void {
@@ -268,9 +280,8 @@ export class Controller {
     if (cut === undefined) return;
     const split = await this.#place(cut);
     await admitSplit(this.#parts, this.#machines, { ...split, wantedShards }, isForced);
-    const { parent, first, machines } = split;
+    const { parent, first, shard, machines } = split;
     const { map } = directory;
-    const shard = nextShardNumber(map, state.lastShard, this.#parts.own.state.ownership.merged);
     const ticket = Math.max(state.lastTicket, ...map.map((info) => info.ticket)) + 1;
     const plan = { parent: parent.shard, shard, first, last: parent.last, machines, ticket, wantedShards };
     const operation: Operation = {
@@ -296,7 +307,13 @@ export class Controller {
     const spares = missing > 0 ? await this.#machines.confirmRunning(retired, discoveryMs) : [];
     const reused = spares.slice(0, missing);
     checkErased(this.#machines, reused);
-    return { ...cut, machines: machinesForSplit(directory.map, cut.parent, [...available, ...reused]) };
+    const machines = machinesForSplit(directory.map, cut.parent, [...available, ...reused]);
+    const lastShard = this.#record.read().lastShard;
+    const shard = nextShardNumber(directory.map, lastShard, this.#parts.own.state.ownership.merged);
+    const replicas = this.#replicaMachines.filter(
+      (id) => hasMember(cut.parent, id) && !machines.includes(id),
+    );
+    return { ...cut, shard, machines, replicas };
   }
 
   async #beginMerge(
