@@ -7,6 +7,7 @@ test("accounted memory is within 15 % of the process memory at a million keys", 
   const context = {
     now: 0,
     estimate: 0,
+    leaseTimeMax: Number.POSITIVE_INFINITY,
     metOverdue: false,
     hidesAllExpired: true,
     isUndoable: false,

@@ -197,8 +197,8 @@ export const reads: readonly Mutant[] = [
     rule: "No client sees an expired key (src/replica/README.md, Reads).",
     foundBy: ["simulator"],
     file: "replica/read/read-queue.js",
-    right: "return isLinearizable(mode) && engine.now < timeMs",
-    wrong: "return false && engine.now < timeMs",
+    right: "const isOverdue = engine.now < timeMs",
+    wrong: "const isOverdue = false && engine.now < timeMs",
   },
   {
     name: "read-sees-expired-hash-or-lease",

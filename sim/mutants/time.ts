@@ -39,8 +39,8 @@ export const time: readonly Mutant[] = [
     point: 18,
     foundBy: ["simulator"],
     file: "replica/request-path.js",
-    right: "time.adoptLeaderTime(this.#recoveredTimeMs)",
-    wrong: "time.adoptLeaderTime(this.#engine.now)",
+    right: "time.continueFrom(this.#recoveredTimeMs)",
+    wrong: "time.continueFrom(this.#engine.now)",
     also: {
       right: "this.progress;\n        this.time.notBefore(this.#engine.now);",
       wrong: "this.progress;",
@@ -55,6 +55,7 @@ export const time: readonly Mutant[] = [
     file: "replica/apply/outages.js",
     right: "downtimeMs > 0",
     wrong: "false",
+    also: { right: "!time.countDowntime(downtimeMs)", wrong: "true" },
   },
   {
     name: "sleep-not-counted",

@@ -68,6 +68,8 @@ class ObservedExecutor extends Executor {
   #outer: Arguments | undefined;
   /** Whether this is a trial run, which is always rolled back. */
   #isTrying = false;
+  /** Whether a read runs ahead of the log, so that `Engine.now` is not the time of an entry. */
+  #isAhead = false;
 
   constructor(engine: ObservedEngine) {
     super(engine, commandTable);
@@ -154,9 +156,23 @@ class ObservedExecutor extends Executor {
     estimate: number,
   ): boolean | Slice {
     const isSure = super.read(command, args, db, out, estimate);
-    if (isSure !== false)
+    if (isSure !== false && !this.#isAhead)
       this.#notify(wireOf(args), out, Math.max(0, this.#engine.now, estimate), this.#engine.revision);
     return isSure;
+  }
+
+  override readAhead(
+    command: Command,
+    args: Arguments,
+    db: number,
+    out: ReplyWriter,
+    timeMs: number,
+  ): true | Slice {
+    this.#isAhead = true;
+    const rest = super.readAhead(command, args, db, out, timeMs);
+    this.#isAhead = false;
+    this.#notify(wireOf(args), out, timeMs, this.#engine.revision);
+    return rest;
   }
 
   #observed(slice: Slice | undefined, { isWrite }: Command): Slice | undefined {

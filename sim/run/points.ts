@@ -316,6 +316,10 @@ export const points = {
     "round-waits-for-members": { of: [21], is: "the asking member has a newer configuration in its own log" },
   },
   "replica/apply/cluster-time.ts": {
+    "downtime-counted": {
+      of: ["crash"],
+      is: "a new leader adds the downtime of all members to cluster time",
+    },
     "wall-clock-far-off": {
       of: [18, "clock jump", "clock freeze"],
       is: "the leader's wall clock jumped and cluster time does not follow",

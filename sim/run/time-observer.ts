@@ -61,6 +61,7 @@ export class TimeObserver {
       deadlineMs: Math.min(deadlines.earliestDeadline, deadlines.waiters.earliest),
       hasTtls: deadlines.hasTtls,
       isSoleVoter: consensus.isAlone,
+      hasCountedDowntime: member.countedDowntimeMs > 0,
       servingMs: trueMs - sinceMs,
       isIdle: before?.index === lastIndex,
       clocks: this.#clockErrors(trueMs),

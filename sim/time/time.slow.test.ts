@@ -29,18 +29,25 @@ for (let seed = 1; seed <= testSize(2, 40); seed++) {
     }));
 }
 
-test("the idle time before a crash of all members counts toward a TTL, and the downtime does not", () =>
-  simulate(1, async (cluster) => {
-    await cluster.call(cluster.pickNode(), "SET", "key", 1, "PX", 60_000);
-    await cluster.crashLeader(0);
-    await cluster.pause(10_000);
-    const beforeMs = Number(await cluster.call(cluster.pickNode(), "PTTL", "key"));
-    const restartMs = cluster.nowMs + 100_000;
-    await cluster.crashAll(100_000);
-    const afterMs = Number(await cluster.call(cluster.pickNode(), "PTTL", "key"));
-    const gainedMs = afterMs + (cluster.nowMs - restartMs) - beforeMs;
-    assert.ok(gainedMs >= 0 && gainedMs <= timeTolerance.lostMs, `the TTL gained ${gainedMs} ms`);
-  }));
+for (const wrongMs of [0, 3_600_000, -3_600_000])
+  for (const machine of wrongMs === 0 ? [0] : [0, 1, 2])
+    test(`TTLs count the downtime, and leases do not, with the clock of machine ${machine} off by ${wrongMs} ms`, () =>
+      simulate(1, async (cluster) => {
+        const call = (...words: (string | number)[]) => cluster.call(cluster.pickNode(), ...words);
+        const endMs = cluster.nowMs + 200_000;
+        await call("SET", "long", 1, "PX", 200_000);
+        await call("SET", "short", 1, "PX", 60_000);
+        await call("HSETEX", "hash", "PX", 60_000, "FIELDS", 1, "field", 1);
+        await call("LEASE", "SET", Number(await call("LEASE", "GRANT", 10_000)), "leased", 1);
+        const session = String(await call("SESSION", "OPEN", 10_000));
+        if (wrongMs !== 0) cluster.setClocks(wrongMs, [machine]);
+        await cluster.crashAll(100_000);
+        assert.equal(await call("DEL", "short", "hash"), 0);
+        assert.equal(await call("EXISTS", "leased"), 1);
+        assert.equal(await call("SESSION", "ID", session, 1, 1, "INCR", "n"), 1);
+        const lateMs = Number(await call("PTTL", "long")) + cluster.nowMs - endMs;
+        assert.ok(lateMs >= -timeTolerance.roundingMs && lateMs <= timeTolerance.lostMs, `${lateMs} ms late`);
+      }));
 
 for (const replace of ["restore", "recover"] as const)
   for (const downMs of [0, 100_000])
@@ -86,10 +93,11 @@ test("a member that outlived the others does not advance the time when it become
     await checkDeadlines(cluster);
   }));
 
-test("wrong wall clocks expire no TTL when all members restart in their first term", () =>
-  simulate(1, async (cluster) => {
-    await cluster.call(cluster.pickNode(), "SET", "key", 1, "PX", 60_000);
-    cluster.setClocks(3_600_000);
-    await cluster.crashAll(0);
-    assert.equal(await cluster.call(cluster.pickNode(), "EXISTS", "key"), 1);
-  }));
+for (const machine of [0, 1, 2])
+  test(`a wrong clock on machine ${machine} expires no TTL when all members restart in their first term`, () =>
+    simulate(1, async (cluster) => {
+      await cluster.call(cluster.pickNode(), "SET", "key", 1, "PX", 60_000);
+      cluster.setClocks(3_600_000, [machine]);
+      await cluster.crashAll(0);
+      assert.equal(await cluster.call(cluster.pickNode(), "EXISTS", "key"), 1);
+    }));

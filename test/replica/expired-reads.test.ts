@@ -73,3 +73,34 @@ for (const cause of causes) {
     assert.deepEqual([reads.filter((_, i) => replies[i] === ""), run.timeRequests], [[], 0]);
   });
 }
+
+/** Reads of a remaining time, and of the memory that expired fields keep until their removal. */
+const variesWithTime = /^(MEMORY USAGE|LEASE (TTL|LIST)|LOCK LIST|OBJECT IDLETIME|ETCD LEASETIMETOLIVE)/;
+
+for (const mode of ["stale", "stale slices"])
+  for (const cause of allCauses)
+    test(`a read that cannot wait for the log ${cause === "lease" ? "keeps an overdue" : "hides an expired"} ${cause}: ${mode}`, async () => {
+      const run = new ExpiryRun(cause);
+      const examples = run.examples.filter(
+        (read) => commandOf(read).group !== "search" && !variesWithTime.test(read.join(" ")),
+      );
+      run.store.run("RANGE", "PREFIX", "", "COUNT");
+      using _ = lowerLimits(mode === "stale" ? {} : sliced);
+      const before = run.send(examples, "stale")();
+      // Reads share one reading of the clock until the next microtask.
+      await Promise.resolve();
+      run.passTtl();
+      const overdue = run.send(examples, "stale")();
+      run.removeExpired();
+      assertSame(examples, overdue, cause === "lease" ? before : run.send(examples)());
+    });
+
+test("a stale search waits for the removal of an expired document", () => {
+  const run = new ExpiryRun("key");
+  const searches = run.examples.filter(([name]) => name === "FT.SEARCH");
+  run.passTtl();
+  const replies = run.send(searches, "stale");
+  assert.deepEqual([new Set(replies()), run.timeRequests], [new Set([""]), 1]);
+  run.removeExpired();
+  assertSame(searches, replies(), run.send(searches)());
+});

@@ -11,6 +11,8 @@ interface Reported {
   /** The cluster time of the applied state, and whether entries of earlier terms remain to be applied. */
   readonly appliedMs: number;
   readonly isCatchingUp: boolean;
+  /** The downtime of all members that the leader has added in this term, which `TrueTime` checks. */
+  readonly downtimeMs?: number;
 }
 
 /**
@@ -44,8 +46,9 @@ export class LeadersTime implements Checker {
     if (before === undefined || before.term !== reported.term) return;
     const passedMs = reported.upMs - before.upMs;
     // An entry of an earlier term can be ahead of a new leader, which then continues from the time of that entry.
-    const inheritedMs = before.isCatchingUp ? Math.min(reported.appliedMs, reported.timeMs - passedMs) : 0;
-    const wentMs = reported.timeMs - Math.max(before.timeMs, inheritedMs);
+    const timeMs = reported.timeMs - (reported.downtimeMs ?? 0) + (before.downtimeMs ?? 0);
+    const inheritedMs = before.isCatchingUp ? Math.min(reported.appliedMs, timeMs - passedMs) : 0;
+    const wentMs = timeMs - Math.max(before.timeMs, inheritedMs);
     // Short sleeps are detected together once their sum exceeds the threshold, and the last of them is at
     // most that long too.
     const unnoticedMs = reported.sleptMs === 0 ? 0 : 2 * limits.sleepMsMin;

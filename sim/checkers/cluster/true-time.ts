@@ -42,6 +42,8 @@ export interface TimeSample {
   readonly deadlineMs: number;
   readonly hasTtls: boolean;
   readonly isSoleVoter: boolean;
+  /** Whether the leader has added a downtime of all members to cluster time. */
+  readonly hasCountedDowntime: boolean;
   /** For how long the leader has been able to write without interruption. */
   readonly servingMs: number;
   /** Whether the leader has applied its whole log, so that neither a disk nor the network delays anything. */
@@ -59,6 +61,8 @@ export class TrueTime implements Checker {
   readonly #violations: Violations = new Violations(this.name);
   readonly #brokenRules: Set<string> = new Set();
   #term = 0;
+  /** The value of `#fastestSince` at the start of this term, until its leader has counted a downtime. */
+  #beforeDowntime: { readonly fastestSince: TimeSample | undefined } | undefined;
   /** The true time until which the leader of that term may leave deadlines unprocessed. */
   #waitsUntilMs = 0;
   /** The samples since which cluster time has been slowest in this term, and fastest in all terms. */
@@ -72,6 +76,7 @@ export class TrueTime implements Checker {
   sampled(sample: TimeSample): void {
     if (sample.term < this.#term) return;
     if (sample.term > this.#term) this.#beginTerm(sample);
+    this.#followDowntime(sample);
     this.#checkNotEarly(sample);
     this.#checkNotLate(sample);
     this.#checkAbsolute(sample);
@@ -89,8 +94,17 @@ export class TrueTime implements Checker {
       this.#fastestSince = undefined;
       this.#lastWithTtls = undefined;
     }
+    this.#beforeDowntime = { fastestSince: this.#fastestSince };
     const lostMs = (this.#lastWithTtls?.timeMs ?? 0) - sample.timeMs;
     if (lostMs > timeTolerance.lostMs) this.#report(sample, "extends running TTLs", lostMs);
+  }
+
+  /** No TTL begins in a term before its downtime is counted. The voters measure that with wall clocks, which may be wrong. */
+  #followDowntime({ hasCountedDowntime, clocks }: TimeSample): void {
+    if (!hasCountedDowntime || this.#beforeDowntime === undefined) return;
+    this.#fastestSince = areSynchronized(clocks) ? this.#beforeDowntime.fastestSince : undefined;
+    this.#beforeDowntime = undefined;
+    this.#unlogged = [];
   }
 
   #checkNotEarly(sample: TimeSample): void {

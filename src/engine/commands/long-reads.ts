@@ -31,6 +31,11 @@ export function mayMissExpiry({ shard }: State, { route }: Command): boolean {
   return shard.suspendsExpiry || route !== "read";
 }
 
+/** Whether `Executor.readAhead` may execute a read. A search would remove the documents that it hides from their index. */
+export function mayReadAhead({ route, group }: Command): boolean {
+  return route === "read" && group !== "search";
+}
+
 /**
  * Predicts whether a queued read will run in time slices because it visits all keys or many elements of large
  * collections. Commands without `isLong` cannot be predicted: the job runner decides when they execute.

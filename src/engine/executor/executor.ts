@@ -114,6 +114,28 @@ export class Executor implements NestedExecutor {
     return false;
   }
 
+  /**
+   * Like `read`, for a read that cannot wait for the log: the keys and fields that have expired by `timeMs` are missing.
+   * Leases stay, because only a leader can end them, and it extends them after an outage.
+   */
+  readAhead(command: Command, args: Arguments, db: number, out: ReplyWriter, timeMs: number): true | Slice {
+    const rest = this.#at(timeMs, () => this.read(command, args, db, out, timeMs));
+    assert(rest !== false, "a read at the time of the state finds no key that is about to be removed");
+    return rest === true || ((isGone) => this.#at(timeMs, () => rest(isGone)));
+  }
+
+  /** Runs a read as if a log entry had the time `timeMs`. */
+  #at<T>(timeMs: number, read: () => T): T {
+    const context = this.#context;
+    const { now } = context;
+    context.leaseTimeMax = Math.max(now, Math.min(timeMs, this.state.leases.earliest - 1));
+    context.now = context.estimate = Math.max(now, timeMs);
+    const result = read();
+    context.now = context.estimate = now;
+    context.leaseTimeMax = Number.POSITIVE_INFINITY;
+    return result;
+  }
+
   /** Wraps the slices of a read, so that they see no expired key under any engine version. */
   #hidingAllExpired(slice: Slice): Slice {
     return (isGone) => {

@@ -100,6 +100,11 @@ export class Leases implements LeaseLookup {
     return this.#keys[db]! * attachmentBytes;
   }
 
+  /** Returns the time that is left until a lease's deadline. */
+  leftMsOf(deadline: number): number {
+    return deadline - Math.min(this.#context.estimate, this.#context.leaseTimeMax);
+  }
+
   /**
    * Finds a lease. Returns undefined if there is none, or if it has expired and its last keys are being
    * removed.
@@ -109,7 +114,7 @@ export class Leases implements LeaseLookup {
     if (!rows.seek(tables.leases, rowKeyOf(id))) return undefined;
     rows.readValue(found);
     const times = { ttlMs: readNumber(found, 0), deadline: readNumber(found, 6) };
-    if (times.deadline > this.#context.estimate) return times;
+    if (times.deadline > Math.min(this.#context.estimate, this.#context.leaseTimeMax)) return times;
     // The lease has expired only by a read's estimate of the time, not by the log's, so it may still be
     // renewed. Setting `metOverdue` requests a retry of the read.
     if (times.deadline > this.#context.now) this.#context.metOverdue = true;

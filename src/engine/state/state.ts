@@ -67,6 +67,7 @@ export class State {
   readonly context: ApplyContext & { readonly counters: MemoryCounters } = {
     now: Number.NEGATIVE_INFINITY,
     estimate: Number.NEGATIVE_INFINITY,
+    leaseTimeMax: Number.POSITIVE_INFINITY,
     metOverdue: false,
     hidesAllExpired: false,
     wallAheadMs: 0,

@@ -42,7 +42,7 @@ interface TimeState extends Pick<Engine, "version" | "wallAheadMs"> {
  * A follower uses the highest time that its latest leader has sent it, plus the monotonic time since then. It
  * ignores its own wall clock, which may be far off, even at the moment when it becomes leader. After a restart,
  * it continues from the last time in its log. Cluster time then lacks the downtime, which the next leader adds
- * to the offset before its first write.
+ * before its first write, as far as a majority of the wall clocks shows it.
  *
  * The time that KVORUM ADVANCE has added counts as part of every wall clock, so it does not look like a step.
  */
@@ -73,6 +73,10 @@ export class ClusterTime {
   /** Whether `downtimeLogged` has been called since then, and the offset that it awaits in the engine's state. */
   #isDowntimeLogged: boolean;
   #pendingAheadMs: number | undefined;
+  /** Cluster time may lack downtime until an entry with a later time than this is applied; undefined once one is. */
+  #doubtfulUntilMs: number | undefined;
+  /** The downtime that this leader has added to cluster time. */
+  countedMs = 0;
   /** The value of `#advancedMs` at the last estimate. */
   #seenAdvancedMs = 0;
 
@@ -116,8 +120,8 @@ export class ClusterTime {
    * Returns the time that cluster time has missed before this node became the leader: 0 if there is none to log,
    * or undefined while more voters must report their clocks. The entries of earlier terms must be applied.
    *
-   * A difference to wall time counts as downtime unless this node's clock was just set. Above a second, a majority
-   * of the clocks must agree on it. All other differences are left to `correctedWallAheadMs`.
+   * A difference to wall time counts as downtime unless this node's clock was just set while it ran. Above a second, a
+   * majority of the clocks must show it. All other differences are left to `correctedWallAheadMs`.
    */
   downtimeMs(otherVoters: readonly NodeId[]): number | undefined {
     const { version, wallAheadMs } = this.#engine;
@@ -125,9 +129,9 @@ export class ClusterTime {
     if (!rulesAt(version).calendarDeadlines) return 0;
     this.estimate();
     const stableMs = this.#monotonicMs - (this.#clock.movedMs ?? Number.NEGATIVE_INFINITY);
-    if (stableMs < limits.wallClockSteadyMs) return 0;
-    const ownMs = this.#wallMs() - this.#timeMs - wallAheadMs;
     const hasRestarted = this.#leaderTerm === 0;
+    if (stableMs < limits.wallClockSteadyMs && !this.#isStarting) return 0;
+    const ownMs = this.#wallMs() - this.#timeMs - wallAheadMs;
     // Small differences are rounding errors, or the usual skew between this clock and the previous leader's.
     const significant = (ms: number): number =>
       ms > (hasRestarted ? 2 : limits.wallClockUnsteadyMs) ? Math.floor(ms) : 0;
@@ -142,7 +146,33 @@ export class ClusterTime {
     if (agreedMs !== undefined) return significant(agreedMs);
     const isRefuted = others.length === otherVoters.length || others.some((ms) => areClose(ms, 0));
     const waitMsMax = isMajority(all) ? minorityWaitMsMax : clockWaitMsMax;
-    return isRefuted || this.#monotonicMs - this.#electedMs > waitMsMax ? 0 : undefined;
+    if (!isRefuted && this.#monotonicMs - this.#electedMs <= waitMsMax) return undefined;
+    // The clocks disagree, but a majority of them shows at least this much.
+    const leastMs = all.sort((a, b) => b - a)[(otherVoters.length + 1) >> 1] ?? 0;
+    return hasRestarted && leastMs > limits.wallClockOffMsMax ? Math.floor(leastMs) : 0;
+  }
+
+  /**
+   * Advances cluster time by a result of `downtimeMs`, so that TTLs count it, and returns true. Returns false if it may
+   * be no more than the skew between clocks, or a step of this node's clock, which only change the offset.
+   */
+  countDowntime(downtimeMs: number): boolean {
+    const mayBeStep = !this.#isStarting && this.#clock.movedMs !== undefined;
+    if (downtimeMs <= limits.wallClockOffMsMax || mayBeStep) return false;
+    reached("downtime-counted");
+    this.#resetTo(this.#timeMs + downtimeMs);
+    this.countedMs += downtimeMs;
+    return true;
+  }
+
+  /**
+   * Returns the time at which a read checks TTLs, for an estimate of cluster time. Until the downtime is in the log, only
+   * this node's wall clock can show it. A wrong clock then hides keys from reads, but deletes nothing.
+   */
+  readTimeOf(estimateMs: number): number {
+    if (this.#doubtfulUntilMs === undefined) return estimateMs;
+    const wallMs = Math.floor(this.#wallMs() - this.#engine.wallAheadMs);
+    return wallMs - estimateMs > limits.wallClockOffMsMax ? wallMs : estimateMs;
   }
 
   /** Records that the result of `downtimeMs` is in the log, as the offset `wallAheadMs` unless it was 0. */
@@ -228,6 +258,8 @@ export class ClusterTime {
     this.#clockErrorMs = 0;
     this.#otherClocks.clear();
     this.#electedMs = this.#monotonicMs;
+    this.countedMs = 0;
+    if (leads) this.#doubtfulUntilMs &&= this.#timeMs;
     this.#isDowntimeLogged = false;
     this.#pendingAheadMs = undefined;
   }
@@ -238,14 +270,18 @@ export class ClusterTime {
    */
   adoptLeaderTime(timeMs: number, term: Term = 0): void {
     if (this.#leads || (term === this.#leaderTerm && timeMs <= this.#knownMs)) return;
+    const behindMs = this.estimate() - timeMs;
+    if (behindMs > 0) reached("clock-ahead-of-leader");
+    const isDoubtful = this.#doubtfulUntilMs !== undefined || behindMs > limits.wallClockOffMsMax;
+    if (term !== this.#leaderTerm && isDoubtful) this.#doubtfulUntilMs = timeMs;
     this.#leaderTerm = term;
-    if (timeMs < this.estimate()) reached("clock-ahead-of-leader");
     this.#knownMs = timeMs;
     this.#resetTo(timeMs);
   }
 
   /** Advances the estimate to the time of an applied entry, if that is later. */
   notBefore(timeMs: number): void {
+    if (timeMs > (this.#doubtfulUntilMs ?? timeMs)) this.#doubtfulUntilMs = undefined;
     this.#knownMs = Math.max(this.#knownMs, timeMs);
     // The first comparison usually saves reading the clocks.
     if (timeMs <= this.#timeMs || timeMs <= this.estimate()) return;
@@ -260,6 +296,17 @@ export class ClusterTime {
   resume(timeMs: number): void {
     this.#resetTo(this.#wallMs() - this.#engine.wallAheadMs);
     this.notBefore(timeMs);
+  }
+
+  /** Initializes the estimate after a member with other voters restarts. `timeMs` is the last time in its log. */
+  continueFrom(timeMs: number): void {
+    this.adoptLeaderTime(timeMs);
+    this.#doubtfulUntilMs = Number.POSITIVE_INFINITY;
+  }
+
+  /** Whether this member has had no cluster time but that of its log since it started. */
+  get #isStarting(): boolean {
+    return this.#leaderTerm === 0 && this.#doubtfulUntilMs !== undefined;
   }
 
   #advancedMs(): number {

@@ -36,6 +36,11 @@ export function outageCommand(timeMs: number, outageMs: number, graceMs: number)
   return encodeExtend(timeMs, outageMs, graceMs, "OUTAGE");
 }
 
+/** Returns the KVORUM EXTEND command that adds `downtimeMs` to the sessions that would end by `timeMs`, and nothing to leases. */
+export function downtimeCommand(timeMs: number, downtimeMs: number): Arguments {
+  return encodeExtend(timeMs, downtimeMs, 0);
+}
+
 function encodeExtend(...args: readonly (number | string)[]): Arguments {
   return encodeArguments(["KVORUM", "EXTEND", ...args].map((arg) => Buffer.from(String(arg))));
 }

@@ -76,7 +76,7 @@ export class LeaderEntries {
 
   /**
    * Logs the time if no recent entry has. Restarted members continue from the last time in their logs, so the
-   * time since that entry would be added to every TTL. A sole voter uses its wall clock instead.
+   * time since that entry would be added to every TTL if their wall clocks disagree. A sole voter uses its wall clock.
    */
   #logIdleTime(timeMs: number): void {
     const { engine, consensus, progress, condition } = this.#parts;

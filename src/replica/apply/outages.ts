@@ -1,13 +1,13 @@
 import { limits } from "../../base/limits.ts";
 import { reached } from "../../base/reached.ts";
 import type { Engine } from "../../engine/engine.ts";
-import { encodeEntry } from "../../engine/executor/batch.ts";
+import { batchHeaderBytes, encodeEntry, writeBatchTime } from "../../engine/executor/batch.ts";
 import { entryKinds } from "../../log/entry.ts";
 import type { Wal } from "../../log/wal/wal.ts";
-import type { Refusal } from "../../raft/types.ts";
+import type { EntryKind, Refusal } from "../../raft/types.ts";
 import type { Consensus } from "../consensus/consensus.ts";
 import type { ClusterTime } from "./cluster-time.ts";
-import { outageCommand } from "./extension.ts";
+import { downtimeCommand, outageCommand } from "./extension.ts";
 import type { ApplyProgress } from "./progress.ts";
 import { encodeWallTimeEntry } from "./wall-time-entry.ts";
 
@@ -24,12 +24,12 @@ export interface OutagesParts {
  * cluster last had one. A new leader logs a lease extension for the time since then, before any entry of its
  * term advances cluster time:
  *
- *     last contact ──── outage ──── elected, no-op applied ─► KVORUM EXTEND ─► wall time ─► clients' entries
+ *     last contact ──── outage ──── elected, no-op applied ─► KVORUM EXTEND ─► time ─► clients' entries
  *
  * Only the outage is added, and not a full TTL as in etcd, so frequent elections cannot keep a lease alive.
  *
- * If cluster time stood still during the outage, the leader also corrects its offset to wall time. Absolute expiry
- * times would otherwise be late, and a restore would subtract the outage from TTLs that were set after it.
+ * If cluster time stood still during the outage, because all members were down, the leader first adds the downtime to it.
+ * TTLs then count the outage, while sessions keep their remaining time. A smaller difference corrects the offset to wall time.
  */
 export class Outages {
   readonly #parts: OutagesParts;
@@ -41,6 +41,8 @@ export class Outages {
   #correctedTerm = 0;
   /** Whether the engine version had an offset to wall time then. If not, the entry is due once it has one. */
   #hadOffset = false;
+  /** The entries that must follow the lease extension because downtime was added, in order. */
+  #downtimeEntries: (readonly [kind: EntryKind, payload: Buffer])[] = [];
 
   constructor(parts: OutagesParts) {
     this.#parts = parts;
@@ -58,7 +60,7 @@ export class Outages {
     // Unapplied entries may grant leases too. One of them does not count: the no-op that began this term.
     const mayHaveLeases = hasLeases(engine) || consensus.status().lastIndex - applied.index > 1;
     if (mayHaveLeases && applied.term !== consensus.term) return true;
-    return time.downtimeMs(consensus.otherVoters) === undefined;
+    return time.countedMs === 0 && time.downtimeMs(consensus.otherVoters) === undefined;
   }
 
   /** Records that the cluster has a leader, if it does. Called at each tick. */
@@ -78,7 +80,35 @@ export class Outages {
    */
   compensate(timeMs: number): Refusal | undefined {
     if (!this.#parts.consensus.leads) return undefined;
-    return this.#extendLeases(timeMs) ?? this.#correctWallTime(timeMs);
+    return this.#extendLeases(timeMs) ?? this.#logDowntime() ?? this.#correctWallTime(timeMs);
+  }
+
+  /** Adds the downtime to cluster time, if there was any, and returns the time that replaces `timeMs`. */
+  #countDowntime(timeMs: number): number {
+    const { engine, time, consensus } = this.#parts;
+    if (time.countedMs > 0) return time.estimate();
+    this.#downtimeEntries = [];
+    const downtimeMs = time.downtimeMs(consensus.otherVoters) ?? 0;
+    if (!engine.rules.leasesSurviveOutages || !time.countDowntime(downtimeMs)) return timeMs;
+    const endMs = time.estimate();
+    const timeEntry = Buffer.alloc(batchHeaderBytes);
+    writeBatchTime(timeEntry, endMs);
+    this.#downtimeEntries = [
+      [entryKinds.commands, encodeEntry(Math.max(0, engine.now), downtimeCommand(endMs, downtimeMs))],
+      [entryKinds.time, timeEntry],
+    ];
+    return endMs;
+  }
+
+  #logDowntime(): Refusal | undefined {
+    // Proposing runs pending Raft output, which may call this method again.
+    for (let entry = this.#downtimeEntries.shift(); entry; entry = this.#downtimeEntries.shift()) {
+      const index = this.#parts.consensus.propose(...entry);
+      if (typeof index !== "string") continue;
+      this.#downtimeEntries.unshift(entry);
+      return index;
+    }
+    return undefined;
   }
 
   #correctWallTime(timeMs: number): Refusal | undefined {
@@ -101,16 +131,17 @@ export class Outages {
     return undefined;
   }
 
-  #extendLeases(timeMs: number): Refusal | undefined {
+  #extendLeases(estimateMs: number): Refusal | undefined {
     const { engine, consensus } = this.#parts;
     const { term, pauses } = consensus;
     // A leader that does not hear from a quorum may already be in an outage. An entry appended now could be
     // committed afterwards, and would expire leases that could not be renewed.
     if (this.#compensatedTerm === term)
-      return engine.leases.earliest <= timeMs && consensus.roster.quorumSilentMs > 0
+      return engine.leases.earliest <= estimateMs && consensus.roster.quorumSilentMs > 0
         ? "notLeader"
         : undefined;
     if (this.isTakingOver) return "notLeader";
+    const timeMs = this.#countDowntime(estimateMs);
     if (hasLeases(engine) && engine.rules.leasesSurviveOutages) {
       const outageMs = Math.max(0, timeMs - Math.max(engine.now, this.#servedUntilMs ?? 0));
       // Clients back off for longer the longer an outage lasts. After a restart, its real length is unknown.

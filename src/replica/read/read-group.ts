@@ -15,7 +15,7 @@ export interface Consistency {
   readonly isCurrent: boolean;
 }
 
-/** Whether reads in this mode need a leader, and never see an expired key. */
+/** Whether reads in this mode need a leader, and wait until the log has removed the expired keys that they find. */
 export function isLinearizable(mode: ReadMode): boolean {
   return mode === "linearizable" || mode === "lease";
 }
@@ -40,7 +40,7 @@ export class ReadGroup implements Consistency {
   bytes = 0;
   /** The entry that must be applied before the reads; Infinity until that is known. */
   readIndex: LogIndex = Number.POSITIVE_INFINITY;
-  /** The cluster time at the end of the iteration of the last read. Linearizable reads must not see keys that had expired by then. */
+  /** The cluster time at the end of the iteration of the last read. The reads must not see keys that had expired by then. */
   timeMs = 0;
   /** The reply to the reads that cannot be executed when their turn comes. */
   error: string | undefined = undefined;

@@ -13,7 +13,7 @@ test("a read does not time out before an earlier read of its client", () => {
   const clock = new HandClock();
   const writes = newWriteQueue(clock);
   const host = { turnSoon() {}, commitWaitMs: () => 0, needsIndex() {}, needsTime() {} };
-  const parts = { clock, writes, host, time: { estimate: () => 0 }, bytesMax: 1e6 };
+  const parts = { clock, writes, host, time: { estimate: () => 0, readTimeOf: Number }, bytesMax: 1e6 };
   const reads = new ReadQueue(parts as unknown as ReadQueueParts);
   const [client, held] = [new Caller(), new Caller()];
   const read = (origin: Caller, line: string): void => {
@@ -47,7 +47,12 @@ test("a read asks for its index, without a tick, when the commit that it waits f
     commitWaitMs: () => Math.max(0, untilMs - clock.monotonicMs()),
     needsIndex: () => requests++,
   };
-  const parts = { clock, writes: newWriteQueue(clock), host, time: { estimate: () => 0 } };
+  const parts = {
+    clock,
+    writes: newWriteQueue(clock),
+    host,
+    time: { estimate: () => 0, readTimeOf: Number },
+  };
   const reads: ReadQueue = new ReadQueue(parts as unknown as ReadQueueParts);
   const wait = (ms: number): void => {
     for (let i = 0; i < ms; i++) clock.move(1);
@@ -69,7 +74,7 @@ test("answered reads are not retained while commits follow each other without a 
     progress: { applied: { index: 1 } },
     engine: { now: 0 },
   };
-  const parts = { clock: new HandClock(), host, time: { estimate: () => 0 }, ...state };
+  const parts = { clock: new HandClock(), host, time: { estimate: () => 0, readTimeOf: Number }, ...state };
   const reads = new ReadQueue(parts as unknown as ReadQueueParts);
   const { mock } = t.mock.method(ReadGroup.prototype, "seal");
   reads.barrier({ mode: "linearizable", quorum: 0, isCurrent: false }, () => {});

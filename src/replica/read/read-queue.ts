@@ -1,7 +1,7 @@
 import { limits } from "../../base/limits.ts";
 import { reached } from "../../base/reached.ts";
 import { isQuick } from "../../engine/commands/index.ts";
-import { mayMissExpiry, waitsForLongWrite } from "../../engine/commands/long-reads.ts";
+import { mayMissExpiry, mayReadAhead, waitsForLongWrite } from "../../engine/commands/long-reads.ts";
 import type { Engine } from "../../engine/engine.ts";
 import type { Clock } from "../../platform/clock.ts";
 import { Arguments } from "../../protocol/arguments.ts";
@@ -308,15 +308,19 @@ export class ReadQueue {
   #execute(origin: Origin, queued: OriginQueue): ReturnType<typeof executeRead> {
     const { engine } = this.#parts;
     const { group, command, offset } = queued.first;
-    const isOverdue = this.#isOverdue(group);
+    const timeMs = this.#parts.time.readTimeOf(group.timeMs);
+    const isOverdue = engine.now < timeMs && engine.isDue(timeMs);
     if (isOverdue && queued.overdueAtMs === engine.now) return false;
     const args = this.#args;
     const db = group.requests.read(offset, args);
     if (waitsForLongWrite(engine, command, db)) return false;
-    if (!isOverdue) return executeReadBeforeExpiry(engine, command, args, db, origin, group.timeMs);
+    const mayWait = isLinearizable(group.mode);
+    if (!isOverdue || (!mayWait && isPerformedByOrigin(command)))
+      return executeReadBeforeExpiry(engine, command, args, db, origin, timeMs);
+    if (!mayWait && mayReadAhead(command))
+      return engine.executor.readAhead(command, args, db, origin.out, timeMs);
     const rest =
-      !mayMissExpiry(engine, command) &&
-      executeRead(engine.executor, command, args, db, origin, group.timeMs);
+      !mayMissExpiry(engine, command) && executeRead(engine.executor, command, args, db, origin, timeMs);
     if (rest !== false) return rest;
     queued.overdueAtMs = engine.now;
     this.#awaitExpiry(group);
@@ -324,9 +328,10 @@ export class ReadQueue {
   }
 
   /** Whether something had expired when a group was sealed, and no applied entry has that time yet. */
-  #isOverdue({ mode, timeMs }: ReadGroup): boolean {
-    const { engine } = this.#parts;
-    return isLinearizable(mode) && engine.now < timeMs && engine.isDue(timeMs);
+  #isOverdue(group: ReadGroup): boolean {
+    const { engine, time } = this.#parts;
+    const timeMs = time.readTimeOf(group.timeMs);
+    return isLinearizable(group.mode) && engine.now < timeMs && engine.isDue(timeMs);
   }
 
   #awaitExpiry(group: ReadGroup): void {

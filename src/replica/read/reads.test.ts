@@ -174,12 +174,12 @@ test("the lag of a stale read counts from the arrival of the last read that the 
   assert.equal(verdict(100), LATER);
 });
 
-test("a failed member answers only stale reads, at the time of its last entry", () => {
+test("a failed member answers only stale reads, and its TTLs keep running", () => {
   const run = new ReadRun();
   run.store.run("PEXPIRE", "k", 100);
   run.clock.advance(40);
   run.reads.hasFailed = true;
-  assert.deepEqual(repliesOf(run.read("PTTL k", stale), run.read("GET k")), ["100", `-${staleOnly}`]);
+  assert.deepEqual(repliesOf(run.read("PTTL k", stale), run.read("GET k")), ["60", `-${staleOnly}`]);
   assert.deepEqual([run.barrier(stale), run.barrier()], [[""], [staleOnly]]);
 });
 
@@ -221,7 +221,7 @@ for (const canReadLocally of [false, true])
       assert.equal(verdict, canReadLocally ? DONE : LATER);
     run.confirm();
     run.turn();
-    assert.deepEqual(repliesOf(...waiting, ...others), ["", "", "", "", value, value, `${value},${value}`]);
+    assert.deepEqual(repliesOf(...waiting, ...others), ["", "", "", "", value, "nil", `${value},nil`]);
     assert.equal(run.timeRequests, 2);
     run.applyTime();
     assert.deepEqual(repliesOf(...waiting), ["nil", "nil", "OK", "nil"]);

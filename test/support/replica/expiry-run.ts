@@ -93,7 +93,10 @@ export class ExpiryRun extends ReadRun {
   }
 
   /** Sends each read from its own client, and returns a function for the replies so far. */
-  send(reads: readonly Read[], readMode: "linearizable" | "lease" = "linearizable"): () => string[] {
+  send(
+    reads: readonly Read[],
+    readMode: "linearizable" | "lease" | "stale" = "linearizable",
+  ): () => string[] {
     const readers = reads.map((read) => this.read(read, { readMode }));
     this.confirm();
     return () => {

@@ -105,7 +105,7 @@ function ttl(x: Execution): void {
   const id = readId(x);
   if (id === undefined) return;
   const times = x.state.leases.read(id);
-  x.out.integer(times === undefined ? -2 : times.deadline - x.now);
+  x.out.integer(times === undefined ? -2 : x.state.leases.leftMsOf(times.deadline));
 }
 
 /** LEASE KEYS lease: replies with its keys in the selected database. */
@@ -166,7 +166,7 @@ function list(x: Execution): void {
     out.bulkText("id");
     out.bigInteger(viewOf(id).getBigInt64(0));
     out.bulkText("ttl");
-    out.integer(deadline - x.now);
+    out.integer(x.state.leases.leftMsOf(deadline));
     out.bulkText("granted-ttl");
     out.integer(ttlMs);
     out.bulkText("key-count");

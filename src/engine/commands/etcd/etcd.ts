@@ -278,7 +278,7 @@ function* timeToLive(x: Execution, request: ProtobufReader, response: ResponseWr
     response.number(3, -1);
     return;
   }
-  response.number(3, Math.ceil((times.deadline - x.now) / 1000));
+  response.number(3, Math.ceil(x.state.leases.leftMsOf(times.deadline) / 1000));
   response.number(4, times.ttlMs / 1000);
   const { etcdDatabase } = x.state;
   let keys = wantsKeys ? leases.keysOf(id, leasedKeysPerSlice) : [];

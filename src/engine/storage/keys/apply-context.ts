@@ -13,6 +13,8 @@ export interface ApplyContext {
    * with a deadline between `now` and `estimate` has expired.
    */
   estimate: number;
+  /** The latest time by which leases have expired. It is finite only in `Executor.readAhead`. */
+  leaseTimeMax: number;
   /** Set when a read finds a deadline between `now` and `estimate`. */
   metOverdue: boolean;
   /**

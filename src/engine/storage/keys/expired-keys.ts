@@ -29,7 +29,8 @@ function hasExpiredAt(keyspace: Keyspace, handle: number, timeMs: number): boole
     areAllFieldsDue(keyspace, handle, timeMs)
   )
     return true;
-  return leases.earliest <= timeMs && leases.deadlineOfKey(db, readKeyOf(arena, handle, key)) <= timeMs;
+  const leaseMs = Math.min(timeMs, keyspace.context.leaseTimeMax);
+  return leases.earliest <= leaseMs && leases.deadlineOfKey(db, readKeyOf(arena, handle, key)) <= leaseMs;
 }
 
 /** Sets `metOverdue` if a record has a field that only the estimate has expired. For reads that do not check each field. */
@@ -67,7 +68,12 @@ export function forEachDueIndirectly(
   const handles = new Set<number>();
   const add = (name: Span): void => void handles.add(keyspace.locate(name.bytes, name.from, name.to));
   let examined = expiring.forEachDue(context.estimate, limit, add);
-  examined += leases.forEachDueKey(db, context.estimate, limit - examined, add);
+  examined += leases.forEachDueKey(
+    db,
+    Math.min(context.estimate, context.leaseTimeMax),
+    limit - examined,
+    add,
+  );
   const isOver = expiredAsOf(context);
   for (const handle of handles) if (!isOver(deadlineOf(arena, handle))) visit(handle);
   return examined;

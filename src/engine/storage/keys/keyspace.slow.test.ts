@@ -19,6 +19,7 @@ import type { Keyspace } from "./keyspace.ts";
 const context = {
   now: 0,
   estimate: 0,
+  leaseTimeMax: Number.POSITIVE_INFINITY,
   metOverdue: false,
   hidesAllExpired: true,
   isUndoable: false,
