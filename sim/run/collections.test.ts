@@ -25,3 +25,11 @@ test("`tooMuch` rolls a transaction back under all limits and engine versions", 
     }
   }
 });
+
+test("an abort that is not recorded, as in a dry run, leaves nothing for the census", () => {
+  const engine = new Engine([1, 2]);
+  engine.raiseVersion(engineVersionMax);
+  engine.budget.abortScript("name", 1);
+  const census = takeCensus([engine.budget], (value) => value === engine);
+  assert.equal(census.has("TransactionBudget.aborted"), false);
+});

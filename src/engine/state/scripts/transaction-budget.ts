@@ -54,7 +54,7 @@ export class TransactionBudget {
   #writeStepsLeft = 0;
   /** The steps that the writes of all further scripts of this log entry may take. See `limitScriptPages`. */
   pageStepsLeft: number = Number.POSITIVE_INFINITY;
-  /** The name and the budget of the script that was aborted, until `recordAbort`. */
+  /** The name and the budget of an aborted script, until `recordAbort` penalizes it under engine version 7. */
   #aborted: readonly [name: string, steps: number] | undefined;
   /**
    * The scripts and libraries that the transaction has used recently, and their size. The first is kept apart,
@@ -199,7 +199,7 @@ export class TransactionBudget {
 
   /** Records that a script with a budget of `steps` was aborted. `memory` describes an exceeded memory limit. */
   abortScript(name: string, steps: number, memory?: string): void {
-    this.#aborted = [name, steps];
+    if (this.#time.isLegacy) this.#aborted = [name, steps];
     if (memory !== undefined)
       this.error ||= `TOO_LARGE the script uses more than ${memory}: ${undone}. Split its work${orMoreMemory(this.#state.limits, "scriptMemoryBytesMax")}`;
     else if (steps === penaltyLimitMs * stepsPerMs && this.#time.isPenalized(name, this.#now, this.#isRead))
