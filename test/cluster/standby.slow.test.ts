@@ -180,4 +180,6 @@ test("a split is refused for a standby, and the check fails until it has a repli
   await untilCheck(/exit code 0/);
   await regions.run(`start --id s2.1 --listen 10.1.0.2:6380 --replica-of ${primary}:6380`);
   await untilCheck(/s2 has no replica of shard 0.*exit code 1/s);
+  // The members of a killed supervisor would still write to the folder while it is removed.
+  await regions.stop("n1");
 });
