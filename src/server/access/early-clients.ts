@@ -7,7 +7,7 @@ import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { ReplyError } from "../../protocol/reply.ts";
 import { type CallOptions, catchUp } from "../../replica/caller.ts";
-import { type HeldClient, type HOLD, WaitList } from "../../replica/hold.ts";
+import { type HeldClient, type HOLD, WaitList, waitStartOf } from "../../replica/hold.ts";
 import type { ClientState } from "../connection/client-state.ts";
 import type { ClientContext, ServerContext } from "../context.ts";
 import { errorOfReply } from "./user-store.ts";
@@ -176,7 +176,9 @@ export class EarlyClients {
     command: Command,
     args: Arguments,
   ): typeof HOLD | string {
-    if (state.port.isPreauthenticated || !this.lacksUsers) return "";
+    if (state.port.isPreauthenticated) return "";
+    if (!this.lacksUsers)
+      return this.#keepsWaiting(client, state, command) ? this.#holdIn(this.#awaitingUsers, client) : "";
     if (this.#precedesUsers(state, command, args)) return "";
     const { flags, group, route, whileSubscribed } = command;
     if (this.#isLoading && !flags.includes("loading")) return this.error;
@@ -225,6 +227,20 @@ export class EarlyClients {
       void this.review(state);
       this.#hasLogins ||= state.earlyLogin !== undefined;
     }
+  }
+
+  /** Whether a held command would wait for the leader next. It stays in its list, so that its timeout does not start again. */
+  #keepsWaiting(
+    client: HeldClient & { readonly request?: CallOptions },
+    state: ClientState,
+    command: Command,
+  ): boolean {
+    const { clock, replica } = this.#server;
+    if (this.#isCaughtUp || !replica.availability.hasLeader) return false;
+    return (
+      waitStartOf(client, "loading", clock) !== undefined &&
+      needsCurrentUsers(command, client.request ?? {}, state)
+    );
   }
 
   /** Whether a member that lacks users executes a command. */
