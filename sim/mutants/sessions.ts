@@ -20,7 +20,8 @@ export const sessions: readonly Mutant[] = [
     foundBy: ["simulator"],
     file: "engine/commands/internal/sessions.js",
     right: "if (replies.has(sequence)) {",
-    wrong: "if (false) {",
+    // Deleting the reply avoids an assertion, which would leave bytes in a writer that the control run shares.
+    wrong: "if (replies.delete(sequence) && false) {",
     also: { right: "if (replies.has(sequence))\n", wrong: "if (false)\n" },
   },
   {
