@@ -202,6 +202,10 @@ const replayRules = {
   ignoredArgumentDenials: 12,
   /** Bloom filters, with their commands and DUMP payloads. */
   bloomFilters: 12,
+
+  // Release 0.7.0
+  /** Popped elements are put back under their first name even while the renamed or moved key exists. */
+  firstNameReturns: 13,
 } as const;
 
 /**

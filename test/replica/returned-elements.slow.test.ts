@@ -54,7 +54,13 @@ for (const { members, workers, pusher } of placements) {
       ["BLPOP q 0", `RPUSH q ${elements.join(" ")}`, "SORT batch ALPHA STORE seen"],
       ["BZMPOP 0 1 q MIN COUNT 2", `ZADD q 0 ${elements.join(" 0 ")}`, "ZUNIONSTORE seen 1 batch"],
     ] as const) {
-      const writes = [push, "RENAME q batch", store, "EXPIRE batch 50", "DEL batch"];
+      const writes = [
+        push,
+        "RENAME q batch",
+        store,
+        "EXPIRE batch 50",
+        ...(wait.startsWith("BL") ? [] : ["DEL batch"]),
+      ];
       await leaveDuring(
         cluster,
         workers.map((at) => nodes[at]!),

@@ -72,7 +72,7 @@ export function undoHeld(x: Execution, waiters: readonly Waiter[]): readonly Wai
 export function undoLaterPops(x: Execution, key: number, revision: number): void {
   const list = placeAt(x, key);
   // One of the pops stands for the caller's ticket.
-  if (x.state.returns.sources.countAt(list) > 1) undoWithLaterPops(x, [], new Map([[list, revision]]));
+  if (x.state.returns.countAt(list) > 1) undoWithLaterPops(x, [], new Map([[list, revision]]));
 }
 
 /**
@@ -108,10 +108,10 @@ function isHeldListPop(waiter: Waiter): waiter is Waiter<Served> {
   return waiter.kind === kinds.list && isServed(waiter);
 }
 
-/** The current place of the list that has served a held pop. */
+/** The list into which the elements of a held pop would be put back. */
 function poppedList({ returns }: State, waiter: Waiter<Served>): Place {
   const origin = placeAt(waiter, waiter.state.keys[0]!);
-  return returns.sources.targetOf(origin, waiter.state.revision)?.place ?? origin;
+  return returns.targetOf(origin, waiter.state.revision)?.place ?? origin;
 }
 
 /** Ends the blocked command with this session and sequence number, if any, because it was resent on another connection. */

@@ -161,6 +161,11 @@ class Whereabouts {
   firstName: string | undefined = "0 q";
   firstTtl = -1;
 
+  get destination(): { name: string | undefined; ttl: number } {
+    const isFirst = this.firstName !== undefined && this.firstName !== this.name && this.firstTtl !== 0;
+    return isFirst ? { name: this.firstName, ttl: this.firstTtl } : this;
+  }
+
   move(from: string, to: string): void {
     if (this.name !== from) return;
     this.name = to;
@@ -209,7 +214,7 @@ const names = ["0 q", "0 r", "0 s", "1 q", "1 r", "1 s"];
 const rolledBack =
   "EVAL redis.pcall('rename','q','r')redis.call('del','r','s')redis.call('del','q')while\ttrue\tdo\tend 0";
 
-test("elements follow their key, and return under its first name once it is removed", () => {
+test("elements return under their first name, and follow their key once that name is removed", () => {
   for (let seed = firstSeed; seed < firstSeed + testSize(150, 3_000); seed++) {
     const random = new Prng(seed);
     const { wait, fill, push, read, clear } = random.pick(queuesOfBatches);
@@ -229,7 +234,7 @@ test("elements follow their key, and return under its first name once it is remo
 
     /** Executes the next step of the return, and checks it. Returns false when the return is complete. */
     const advance = (): boolean => {
-      const { name, ttl } = model;
+      const { name, ttl } = model.destination;
       const ownTtl = name === undefined ? -1 : Number(runAt(name, "TTL K"));
       history.push("commit");
       if (isHeld && ending === "undone") run(`KVORUM UNBLOCK GONE ${clients.idOf("held")}`);

@@ -168,7 +168,7 @@ function adopt({ state: { shard } }: Execution, ticket: number): boolean {
 
 function usesMovedKey({ rules, returns }: State, waiter: Waiter, { first }: Split): boolean {
   const { db, args, firstKey, endKey, state } = waiter;
-  // The elements of a held pop follow their key if it is renamed.
+  // The elements of a held pop can follow their key if it is renamed.
   const place =
     state.name === "served" &&
     returns.sources.targetOf(placeAt(waiter, state.keys[0]!), state.revision)?.place;

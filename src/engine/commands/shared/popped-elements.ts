@@ -33,13 +33,13 @@ export function popUndo(
 }
 
 /**
- * Puts back the elements that were popped from argument `key` at a revision, and gives the key its TTL. If the key was
- * renamed or moved, `restore` sees its new name and database. Returns false if no element was put back.
+ * Puts back the elements that were popped from argument `key` at a revision, and gives the key its TTL. If they go
+ * to another key, `restore` sees its name and database. Returns false if no element was put back.
  */
 export function putBack(x: Execution, key: number, revision: number, restore: Restore): boolean {
   const { state, executor, args, db } = x;
   const origin = placeAt(x, key);
-  const target = state.returns.sources.targetOf(origin, revision);
+  const target = state.returns.targetOf(origin, revision);
   if (target === undefined) return false;
   if (target.place === origin) return restoreWithTtl(x, key, origin, target, restore);
   const renamed = encodeArguments(args.copiesOf().with(key, keyBytesOf(target.place)));

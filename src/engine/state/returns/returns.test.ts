@@ -44,6 +44,10 @@ for (const [lines, left] of [
   [["LPOP q", "ZUNIONSTORE q 1 missing"], "[]"],
   [["LPOP q", "EVAL redis.call('restore','q',0,redis.call('dump','other')) 0"], '["o"]'],
   [["LPOP q", "SWAPDB 0 0", "COPY q r"], '["a"]'],
+  [["RENAME q r"], '["a"]'],
+  [["MOVE q 1"], '["a"]'],
+  [["RENAME q r", "RENAME r s", "RPUSH q c"], '["a", "c"]'],
+  [["RENAME q r", "RENAME r q"], '["a", "b"]'],
   [["RENAME q r", "RENAME other q", "DEL r"], '["o"]'],
   [["RENAME q r", "DEL r", "RENAME other q"], '["o"]'],
   [["RENAME q r", "RENAMENX other q", "DEL r"], '["a", "o"]'],
@@ -99,13 +103,39 @@ for (const [lines, left] of [
       assert.equal(run("LRANGE q 0 -1"), left);
     });
 
+for (const [version, lines, first, renamed] of [
+  [introducedIn.fallbackReturns, [], "[]", '["a", "b"]'],
+  [introducedIn.firstNameReturns, [], '["a"]', '["b"]'],
+  [introducedIn.firstNameReturns, ["DEL q"], "[]", '["a", "b"]'],
+  [introducedIn.firstNameReturns, ["RENAME other q"], '["o"]', '["a", "b"]'],
+  [introducedIn.firstNameReturns, ["PERSIST r", "KVORUM ADVANCE 9000"], "[]", '["a", "b"]'],
+] as const)
+  test(`in engine version ${version}, a return after ${["RENAME q r", ...lines].join(", ")} leaves ${renamed} in r`, () => {
+    const { run, block } = start(version);
+    const leave = block("BLPOP q 0");
+    for (const line of ["RPUSH other o", "RPUSH q a b", "EXPIRE q 5", "RENAME q r", ...lines]) run(line);
+    leave();
+    assert.deepEqual([run("LRANGE q 0 -1"), run("LRANGE r 0 -1")], [first, renamed]);
+  });
+
+test("an element returns to a renamed queue's first name ahead of those that were popped later", () => {
+  const { engine, run, block } = start();
+  for (const line of ["RPUSH q a", "LPOP q"]) run(line);
+  const [revision, ticket] = [engine.revision, run("KVORUM TRACK q 0")];
+  const leave = block("BLPOP q 0");
+  for (const line of ["RPUSH q b c", "RENAME q r", `KVORUM RETURN q ${ticket} LEFT ${revision}-0 a`])
+    run(line);
+  leave();
+  assert.deepEqual([run("LRANGE q 0 -1"), run("LRANGE r 0 -1")], ['["a", "b"]', '["c"]']);
+});
+
 test("a moved element stays in the destination if it was removed from the source", () => {
   const { run, block } = start();
   const [first, second] = [block("BLMOVE q to LEFT LEFT 0"), block("BLMOVE q to LEFT LEFT 0")];
   for (const line of ["RPUSH q a b c", "LREM q 0 a", "RENAME q r"]) run(line);
   first();
   second();
-  assert.deepEqual([run("LRANGE r 0 -1"), run("LRANGE to 0 -1")], ['["b", "c"]', '["a"]']);
+  assert.deepEqual([run("LRANGE q 0 -1"), run("LRANGE to 0 -1")], ['["b"]', '["a"]']);
 });
 
 test("an element is dropped if the first name of its deleted key has another type", () => {
@@ -168,7 +198,8 @@ for (const [fallback, found] of [
 test("a snapshot contains where a key has moved, and what was removed from it", () => {
   const { engine, run, block } = start();
   block("BZMPOP 0 1 q MIN COUNT 3");
-  for (const line of ["ZADD q 1 a 2 \xff 3 c 4 d", "RENAME q r", "ZREM r \xff", "ZREM r a"]) run(line);
+  for (const line of ["ZADD q 1 a 2 \xff 3 c 4 d", "RENAME q r", "DEL q", "ZREM r \xff", "ZREM r a"])
+    run(line);
   const copy = new WaitingClients(loadedCopy(engine)).engine;
   for (const line of ["RENAME r s", "KVORUM UNBLOCK GONE 1"])
     assert.equal(copy.run(...line.split(" ")), run(line));
@@ -229,7 +260,7 @@ test("elements keep their order if their key is renamed between two returns", ()
   for (const line of ["RPUSH q a b c", "LPOP q", "LPOP q"]) run(line);
   const [revision, ticket] = [engine.revision, run("KVORUM TRACK q 0")];
   run(`KVORUM RETURN q ${ticket} LEFT ${revision - 1}-0 a`);
-  run("RENAME q r");
+  for (const line of ["RENAME q r", "DEL q"]) run(line);
   run(`KVORUM RETURN q ${ticket} LEFT ${revision}-0 b`);
   assert.equal(run("LRANGE r 0 -1"), '["a", "b", "c"]');
 });

@@ -6,7 +6,7 @@ import { type Tables, tables } from "../tables/tables.ts";
 import { ExpiringRows } from "./expiring-rows.ts";
 import { databaseOf, type Place, placeOf } from "./place.ts";
 import { ReturnedElements } from "./returned-elements.ts";
-import { type Route, SourceKeys } from "./source-keys.ts";
+import { type Route, SourceKeys, type Target } from "./source-keys.ts";
 import { SourceRecords } from "./source-records.ts";
 import { readSources, saveSource } from "./source-rows.ts";
 
@@ -45,6 +45,17 @@ export class Returns {
   /** Records the pop of a command whose reply is held. */
   addHeld(origin: Place, revision: number, deadline: number): void {
     this.sources.add(revision, { place: origin, deadline }, this.#parts.rules.guardedReturns ? undefined : 1);
+  }
+
+  /** Where the elements of a held reply or a ticket are put back. Returns undefined if they are dropped. */
+  targetOf(origin: Place, pop: number): Target | undefined {
+    const target = this.sources.targetOf(origin, pop);
+    return target && { ...target, ...this.sources.destinationOf(target, this.#parts.rules.firstNameReturns) };
+  }
+
+  /** The number of held replies and tickets whose elements would be put back into a key. */
+  countAt(key: Place): number {
+    return this.sources.countAt(key, this.#parts.rules.firstNameReturns);
   }
 
   // Tickets

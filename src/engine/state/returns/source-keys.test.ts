@@ -144,7 +144,7 @@ function assertSame(sources: SourceKeys, pops: readonly Pop[], now: number, mess
   const { records } = sources;
   for (const key of places) {
     const at = pops.filter(({ route }) => route.place === key);
-    const [count, live] = [sources.countAt(key), at.filter(({ route }) => isLive(route, now)).length];
+    const [count, live] = [sources.countAt(key, false), at.filter(({ route }) => isLive(route, now)).length];
     assert.ok(count >= live && count <= at.length, message);
     const reaching = places.filter((origin) =>
       records.get(origin).ranges.some((each) => [origin, each.place, each.fallback?.place].includes(key)),

@@ -11,7 +11,7 @@ import {
   type SourceRecords,
 } from "./source-records.ts";
 
-/** Where the elements of a pop are put back, and where they go instead if that key is removed. */
+/** The current name of the key of a pop, and its first name as the fallback if it was renamed or moved. */
 export interface Route extends Destination {
   readonly fallback?: Destination | undefined;
 }
@@ -82,11 +82,17 @@ export class SourceKeys {
     return { ...routeOf(range, origin), removals: removals.filter((each) => covers(each, range)) };
   }
 
+  /** The key that would get the elements now. Before `introducedIn.firstNameReturns`, `prefersFallback` is false. */
+  destinationOf(route: Route, prefersFallback: boolean): Destination {
+    return prefersFallback && route.fallback && this.#isLive(route.fallback) ? route.fallback : route;
+  }
+
   /** The number of pops whose elements would be put back into a key. */
-  countAt(key: Place): number {
+  countAt(key: Place, prefersFallback: boolean): number {
     let count = 0;
     for (const origin of this.records.origins(key))
-      for (const { place = origin, pops } of this.#recordOf(origin).ranges) if (place === key) count += pops;
+      for (const range of this.#recordOf(origin).ranges)
+        if (this.destinationOf(routeOf(range, origin), prefersFallback).place === key) count += range.pops;
     return count;
   }
 
