@@ -1,4 +1,5 @@
 import { formatAddress } from "../base/address.ts";
+import { limits } from "../base/limits.ts";
 import { KvClient } from "../client/api/client.ts";
 import { type ConnectionError, KvClientError } from "../client/errors.ts";
 import { originalOf } from "../client/operations/failed-call.ts";
@@ -21,8 +22,6 @@ export interface ClientOptions {
   readonly isLinearizable?: boolean;
 }
 
-const connectMs = 5_000;
-
 /**
  * Creates a client for the cluster that the target's servers belong to. It connects in the background and
  * does not report connection failures.
@@ -38,7 +37,7 @@ export function clusterClient(target: Target, options: ClientOptions): KvClient 
     database: db,
     name: "kvorum-cli",
     timeout: timeoutMs,
-    connectTimeout: connectMs,
+    connectTimeout: limits.commandConnectMs,
     lazyConnect: isLazy,
     ...(readFrom !== undefined && { readFrom }),
     ...(options.isLinearizable && { consistency: "linearizable" }),

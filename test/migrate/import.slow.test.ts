@@ -185,7 +185,7 @@ test("a wrong file or server is refused with the cause", redis, async () => {
     [newer, /newer\.rdb: Bad data format: version 99 of the format is newer than 14, which kvorum reads/],
     [join(folder.path, "absent"), /absent: no such file or directory\n$/],
     [`redis://${address}`, new RegExp(`^kvorum: ${address} requires a password: set KVORUM_SOURCE_PASSWORD`)],
-    [`redis://${silentAddress}`, new RegExp(`^kvorum: ${silentAddress} did not answer within 5000 ms\n$`)],
+    [`redis://${silentAddress}`, new RegExp(`^kvorum: ${silentAddress} did not answer within 8000 ms\n$`)],
     [`redis://:wrong@${address}`, /refuses this client: WRONGPASS/],
   ];
   for (const [from, message] of refusals) {

@@ -5,6 +5,7 @@ import { type Running, runKvorum, startKvorum } from "../support/command-line.ts
 import { RawClient } from "../support/server/raw-client.ts";
 import { until } from "../support/until.ts";
 import { isolatedTest, type Machine } from "./isolated.ts";
+import { NameServer } from "./name-server.ts";
 
 const file = import.meta.filename;
 
@@ -112,3 +113,14 @@ isolatedTest(
     await until(() => !process.getActiveResourcesInfo().includes("GetAddrInfoReqWrap"));
   },
 );
+
+isolatedTest(file, "a command connects although the first name server is silent", async (machine) => {
+  using second = await NameServer.start("127.0.0.53");
+  machine.configure("resolv.conf", "nameserver 127.0.0.1\nnameserver 127.0.0.53\n");
+  machine.names.answers.set("store", "silence");
+  second.answers.set("store", ["127.0.0.1"]);
+  machine.processes.push(startKvorum(["start", "--memory"]));
+  await untilReply("127.0.0.1", "SET key 1", /OK/);
+  const { code, stdout, stderr } = await runKvorum(["get", "key", "-c", "store:6379"]);
+  assert.deepEqual([code, stdout], [0, "1\n"], stderr);
+});

@@ -20,6 +20,12 @@ export const programLimits = {
   clientBytesMax: 268_435_456, // 256 MiB
 
   /**
+   * The time that a command such as `kvorum get` waits for a connection. It includes the 5 s after which the
+   * system's resolver gives up on a silent name server and asks the next one.
+   */
+  commandConnectMs: 8_000,
+
+  /**
    * Maximum number of concurrent HTTP/2 streams on one etcd connection. Each is a pending call or a watch.
    */
   http2StreamsMax: 10_000,

@@ -1,6 +1,7 @@
 import http2 from "node:http2";
 import { type Address, formatAddress } from "../../base/address.ts";
 import { KvorumError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
 import { ProtobufWriter } from "../../base/protobuf.ts";
 import { decode, encode } from "../../etcd/messages/codec.ts";
 import type { Draft, Message, MessageName } from "../../etcd/messages/schema.ts";
@@ -19,7 +20,6 @@ export class GrpcError extends KvorumError {
   }
 }
 
-const connectMs = 5_000;
 /** The inactivity timeout of a call. It is long because etcd may have to scan all its keys. */
 const silenceMs = 120_000;
 /** The HTTP/2 flow-control window. */
@@ -55,6 +55,7 @@ export class GrpcClient {
       settings: { initialWindowSize: windowBytes, enablePush: false },
     });
     const client = new GrpcClient(name, session);
+    const connectMs = limits.commandConnectMs;
     const timer = systemClock.after(connectMs, () => client.close(`did not answer within ${connectMs} ms`));
     try {
       await new Promise<void>((resolve, reject) => {

@@ -1,5 +1,6 @@
 import { parseAddressOrPath } from "../../base/address.ts";
 import { KvorumError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
 import { type Connection, type ConnectionOptions, dialled } from "../../client/connection/connection.ts";
 import { ConnectionError } from "../../client/errors.ts";
 import { systemClock } from "../../platform/clock.ts";
@@ -18,7 +19,12 @@ import { SlotOwners } from "./slot-owners.ts";
  * `silenceMs` is long because Redis may be busy with a large value or another client's command. The heartbeat
  * prevents its `timeout` setting from closing idle connections.
  */
-const timeouts = { connectMs: 5_000, callMs: 0, silenceMs: 120_000, heartbeatMs: 1_000 } as const;
+const timeouts = {
+  connectMs: limits.commandConnectMs,
+  callMs: 0,
+  silenceMs: 120_000,
+  heartbeatMs: 1_000,
+} as const;
 
 /** The number of connections that show whether an address still leads to an earlier server too. */
 const samples = 16;
