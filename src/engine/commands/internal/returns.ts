@@ -7,6 +7,7 @@ import { databaseOf, nowhere } from "../../state/returns/place.ts";
 import type { Destination } from "../../state/returns/source-records.ts";
 import { scoreOf } from "../../state/waiters/reply-cursor.ts";
 import { placeAt, spanOf } from "../../state/waiters/waiter.ts";
+import { kinds } from "../../storage/trees/head.ts";
 import type { Span } from "../../storage/trees/item.ts";
 import { insertReturned, type PoppedElement } from "../list/put-back.ts";
 import { syntaxError } from "../shared/errors.ts";
@@ -72,7 +73,8 @@ function returnElements(x: Execution): void {
   const refusal = restore === undefined ? syntaxError : keyRefusal(state, args, keyAt, x.db);
   if (refusal !== "") out.error(refusal);
   else if (!state.returns.hasTicket(ticket)) out.null();
-  else if (!putBack(x, keyAt, ticket, restore!)) out.integer(0);
+  else if (!putBack(x, keyAt, args.is(4, "scores") ? kinds.zset : kinds.list, ticket, restore!))
+    out.integer(0);
   else {
     state.waiters.presence.restored(state.revision + 1, state.waiters.hasReady);
     out.integer(1);

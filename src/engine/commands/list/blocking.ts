@@ -20,7 +20,7 @@ export const listWaitCommands: EngineCommands = {
     run: blmpop,
     serve: (x, key, shares) => popFirst(x, forKey(readMultiPop(x, 2, ends)!, key, shares)),
     share: popShare(kinds.list, (x) => readMultiPop(x, 2, ends)!.most),
-    undo: popUndo((x, key, held, restoring) =>
+    undo: popUndo(kinds.list, (x, key, held, restoring) =>
       pushBack(x, key, held, restoring, readMultiPop(x, 2, ends)!.end),
     ),
     returnsTo: (args) => (args.is(3 + Number(args.text(2)), "left") ? "left" : "right"),
@@ -31,7 +31,9 @@ export const listWaitCommands: EngineCommands = {
   blmove: {
     run: blmove,
     serve: (x) => move(x, readEnd(x, 3)!, readEnd(x, 4)!),
-    undo: popUndo((x, _, held, restoring) => moveBack(x, held, restoring, readEnd(x, 3)!, readEnd(x, 4)!)),
+    undo: popUndo(kinds.list, (x, _, held, restoring) =>
+      moveBack(x, held, restoring, readEnd(x, 3)!, readEnd(x, 4)!),
+    ),
     share: popShare(kinds.list),
     returnsTo: "nothing",
     since: 7,
@@ -41,7 +43,7 @@ export const listWaitCommands: EngineCommands = {
   brpoplpush: {
     run: (x) => moveOrWait(x, "right", "left"),
     serve: (x) => move(x, "right", "left"),
-    undo: popUndo((x, _, held, restoring) => moveBack(x, held, restoring, "right", "left")),
+    undo: popUndo(kinds.list, (x, _, held, restoring) => moveBack(x, held, restoring, "right", "left")),
     share: popShare(kinds.list),
     returnsTo: "nothing",
     since: 7,
@@ -66,7 +68,7 @@ function popping(end: End): Blocking & { run: Handler } {
       waitFor(x, wanted);
     },
     serve: (x, key) => popOne(x, key, end),
-    undo: popUndo((x, key, held, restoring) => pushBack(x, key, held, restoring, end)),
+    undo: popUndo(kinds.list, (x, key, held, restoring) => pushBack(x, key, held, restoring, end)),
     share: popShare(kinds.list),
     returnsTo: () => end,
   };

@@ -6,9 +6,11 @@ import { encodeArguments } from "../../executor/transaction.ts";
 import { databaseOf, keyBytesOf, type Place } from "../../state/returns/place.ts";
 import { RemovalFilter } from "../../state/returns/removal.ts";
 import type { Target } from "../../state/returns/source-keys.ts";
+import type { State } from "../../state/state.ts";
 import type { HeldCommand } from "../../state/waiters/held-replies.ts";
 import { placeAt, spanOf } from "../../state/waiters/waiter.ts";
 import { deadlineOf } from "../../storage/memory/record.ts";
+import { type Kind, typeOf } from "../../storage/trees/head.ts";
 import { findKey } from "./lookup.ts";
 
 /** What a command needs to know to put elements back. */
@@ -24,11 +26,12 @@ export type Restore = (restoring: Restoring) => boolean;
 
 /** Returns `Blocking.undo` for a pop. `restore` is a `Restore` for the elements of the reply. */
 export function popUndo(
+  kind: Kind,
   restore: (x: Execution, key: number, held: HeldCommand, restoring: Restoring) => boolean,
 ): Blocking["undo"] {
   return (x, held) => {
     const key = held.keys[0]!;
-    return putBack(x, key, held.revision, (restoring) => restore(x, key, held, restoring));
+    return putBack(x, key, kind, held.revision, (restoring) => restore(x, key, held, restoring));
   };
 }
 
@@ -36,11 +39,14 @@ export function popUndo(
  * Puts back the elements that were popped from argument `key` at a revision, and gives the key its TTL. If they go
  * to another key, `restore` sees its name and database. Returns false if no element was put back.
  */
-export function putBack(x: Execution, key: number, revision: number, restore: Restore): boolean {
+export function putBack(x: Execution, key: number, kind: Kind, revision: number, restore: Restore): boolean {
   const { state, executor, args, db } = x;
   const origin = placeAt(x, key);
-  const target = state.returns.targetOf(origin, revision);
-  if (target === undefined) return false;
+  const preferred = state.returns.targetOf(origin, revision);
+  if (preferred === undefined) return false;
+  const isFirstNameTaken =
+    preferred.place === preferred.fallback?.place && hasOtherKind(state, preferred.place, kind);
+  const target = isFirstNameTaken ? state.returns.sources.targetOf(origin, revision)! : preferred;
   if (target.place === origin) return restoreWithTtl(x, key, origin, target, restore);
   const renamed = encodeArguments(args.copiesOf().with(key, keyBytesOf(target.place)));
   executor.redirect(renamed, databaseOf(target.place));
@@ -48,6 +54,12 @@ export function putBack(x: Execution, key: number, revision: number, restore: Re
     keyRefusal(state, renamed, key, x.db) === "" && restoreWithTtl(x, key, origin, target, restore);
   executor.redirect(args, db);
   return isRestored;
+}
+
+function hasOtherKind({ keyspaces }: State, place: Place, kind: Kind): boolean {
+  const [keyspace, name] = [keyspaces[databaseOf(place)]!, keyBytesOf(place)];
+  const handle = keyspace.peek(name, 0, name.length);
+  return handle !== 0 && typeOf(keyspace.arena, handle) !== kind;
 }
 
 function restoreWithTtl(

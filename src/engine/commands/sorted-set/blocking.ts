@@ -23,7 +23,7 @@ export const sortedSetWaitCommands: EngineCommands = {
     run: bzmpop,
     serve: (x, key, shares) => popMembers(x, forKey(readMultiPop(x, 2, scoreEnds)!, key, shares)),
     share: popShare(kinds.zset, (x) => readMultiPop(x, 2, scoreEnds)!.most),
-    undo: popUndo(addHeld),
+    undo: popUndo(kinds.zset, addHeld),
     returnsTo: () => "scores",
     since: 7,
     allocates: "result",
@@ -48,7 +48,7 @@ function popping(isMax: boolean): Blocking & { run: Handler } {
     },
     serve: (x, key) => popOne(x, key, isMax),
     share: popShare(kinds.zset),
-    undo: popUndo(addHeld),
+    undo: popUndo(kinds.zset, addHeld),
     returnsTo: () => "scores",
   };
 }

@@ -108,6 +108,8 @@ for (const [version, lines, first, renamed] of [
   [introducedIn.firstNameReturns, [], '["a"]', '["b"]'],
   [introducedIn.firstNameReturns, ["DEL q"], "[]", '["a", "b"]'],
   [introducedIn.firstNameReturns, ["RENAME other q"], '["o"]', '["a", "b"]'],
+  [introducedIn.firstNameReturns, ["SET q text"], "wrong", '["a", "b"]'],
+  [introducedIn.firstNameReturns, ["ZADD q 1 a"], "wrong", '["a", "b"]'],
   [introducedIn.firstNameReturns, ["PERSIST r", "KVORUM ADVANCE 9000"], "[]", '["a", "b"]'],
 ] as const)
   test(`in engine version ${version}, a return after ${["RENAME q r", ...lines].join(", ")} leaves ${renamed} in r`, () => {
@@ -115,7 +117,10 @@ for (const [version, lines, first, renamed] of [
     const leave = block("BLPOP q 0");
     for (const line of ["RPUSH other o", "RPUSH q a b", "EXPIRE q 5", "RENAME q r", ...lines]) run(line);
     leave();
-    assert.deepEqual([run("LRANGE q 0 -1"), run("LRANGE r 0 -1")], [first, renamed]);
+    assert.deepEqual(
+      [run("LRANGE q 0 -1").replace(/^-?WRONGTYPE.*/, "wrong"), run("LRANGE r 0 -1")],
+      [first, renamed],
+    );
   });
 
 test("an element returns to a renamed queue's first name ahead of those that were popped later", () => {
