@@ -64,7 +64,7 @@ test("a node starts if it has data, has another directory, or was told to keep n
     assert.equal(await refusalsOf(main, rdb, etcd, ...paths), "", main);
 });
 
-test("the working directory is checked only for the program whose options are given", () => {
+test("the working directory is checked for the program whose options are given, or for both", () => {
   using folder = new TemporaryFolder();
   for (const name of ["default", "a"])
     mkdirSync(join(folder.path, `${name}.etcd/member`), { recursive: true });
@@ -73,7 +73,10 @@ test("the working directory is checked only for the program whose options are gi
   process.chdir(folder.path);
   try {
     for (const [words, expected] of [
-      [[], ""],
+      [
+        [],
+        "--data kvorum; kvorum import dump.rdb -c 127.0.0.1:6379; --data default.etcd/kvorum; kvorum import default.etcd/member/snap/db -c 127.0.0.1:6379",
+      ],
       [["--port", "7000"], "--dir kvorum; kvorum import dump.rdb -c 127.0.0.1:7000"],
       [["--port", "7000", "--dir", "kvorum"], ""],
       [["--name", "a"], "--data-dir a.etcd/kvorum; kvorum import a.etcd/member/snap/db -c 127.0.0.1:6379"],

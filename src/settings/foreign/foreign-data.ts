@@ -16,11 +16,13 @@ export const etcdFileNames: readonly string[] = ["member"];
 interface Start extends Address {
   readonly data: string;
   readonly memory: boolean;
+  readonly sources: Readonly<Record<string, string>>;
 }
 
 /**
  * Returns why a node without data must not start: its clients would take the empty store for that of Redis or etcd.
- * It checks the directories that the options of those programs refer to, and the node's own.
+ * It checks the directories that the options of those programs refer to, and the node's own. Without any
+ * such option, it checks the directories that those programs use by default.
  */
 export function foreignDataRefusals(configured: readonly ForeignDirectory[], start: Start): string[] {
   const { data, memory } = start;
@@ -30,6 +32,11 @@ export function foreignDataRefusals(configured: readonly ForeignDirectory[], sta
     { program: "Redis", path: data, names: Object.values(redisFileNames), flag: "--data" },
     { program: "etcd", path: data, names: etcdFileNames, flag: "--data" },
   ];
+  if (configured.length === 0 && start.sources.data === "default")
+    own.push(
+      { program: "Redis", path: ".", names: Object.values(redisFileNames), flag: "--data" },
+      { program: "etcd", path: "default.etcd", names: etcdFileNames, flag: "--data" },
+    );
   const found = [...configured, ...(memory ? [] : own)].flatMap((directory) => {
     const name = directory.names.find((each) => systemFiles.exists(join(directory.path, each)));
     return name === undefined ? [] : { ...directory, file: join(directory.path, name) };
