@@ -78,18 +78,19 @@ class Line {
       ...alone,
     } as unknown as Consensus;
     const engine = new Engine([1, 2]);
+    const time = new ClusterTime(systemClock, engine, true);
     this.proposer = new Proposer({
       changes: { mayForward: () => true, forwarded() {} },
       id: "n1",
       clock: systemClock,
       engine,
       queue,
-      time: new ClusterTime(systemClock, engine, true),
+      time,
       sequencer: new BatchSequencer("n1:i:1", nodeSessionMs, systemClock),
       consensus,
       condition: { isLoading: false },
       quorums: { isOutOfReach: () => false },
-      leaderEntries: { prepareAppend() {} },
+      leaderEntries: { prepareAppend: () => time.estimate() },
       host: { turnSoon() {}, endTurn() {}, readersOf: () => 0 },
     });
     this.proposer.sequencer.opened(7, "n1:i:1");

@@ -26,8 +26,8 @@ export const dataLimits = {
   /** The total by which `advanceTime` can move the clock: 200 years, so that Unix time in microseconds stays below 2^53. */
   advancedMsMax: 6_311_520_000_000,
   /**
-   * The interval at which an idle cluster logs the time while TTLs are running. A crash of all members extends
-   * TTLs by up to this much beyond the downtime. Each entry costs one fsync on every member.
+   * The interval at which an idle cluster logs the time while TTLs are running. If all members crash and
+   * their clocks then disagree, the time since the last entry is added to every TTL. Each entry costs one fsync on every member.
    */
   idleTimeEntryMs: 1_000,
   /**

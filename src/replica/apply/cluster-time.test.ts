@@ -284,6 +284,21 @@ test("a single voter measures its downtime by its wall clock", () => {
   assert.equal(time.estimate(), 800_000, "but never goes back");
 });
 
+for (const [movedMs, isCounted] of [
+  [Number.NEGATIVE_INFINITY, true],
+  [-60_000, false],
+] as const)
+  test(`the second leader after an outage ${isCounted ? "counts it" : "does not count it if its clock was set"}`, () => {
+    const clocks = Object.assign(new Clocks(), { movedMs });
+    const time = new ClusterTime(clocks, { version: 2, wallAheadMs: 0 }, false);
+    time.continueFrom(clocks.wall - 100_000);
+    time.adoptLeaderTime(clocks.wall - 99_500, 5);
+    time.leads = true;
+    time.recordWallTime("n2", clocks.wall);
+    assert.equal(time.countDowntime(time.downtimeMs(["n2", "n3"])!), isCounted);
+    assert.equal(time.estimate(), clocks.wall - (isCounted ? 0 : 99_500));
+  });
+
 test("a restarted leader does not slew before it has applied the engine version and the offset", () => {
   const clocks = new Clocks();
   const engine = { ...first };

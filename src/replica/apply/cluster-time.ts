@@ -128,7 +128,7 @@ export class ClusterTime {
     if (!this.#leads) return undefined;
     if (!rulesAt(version).calendarDeadlines) return 0;
     this.estimate();
-    const stableMs = this.#monotonicMs - (this.#clock.movedMs ?? Number.NEGATIVE_INFINITY);
+    const stableMs = this.#monotonicMs - this.#clockMovedMs;
     const hasRestarted = this.#leaderTerm === 0;
     if (stableMs < limits.wallClockSteadyMs && !this.#isStarting) return 0;
     const ownMs = this.#wallMs() - this.#timeMs - wallAheadMs;
@@ -157,7 +157,7 @@ export class ClusterTime {
    * be no more than the skew between clocks, or a step of this node's clock, which only change the offset.
    */
   countDowntime(downtimeMs: number): boolean {
-    const mayBeStep = !this.#isStarting && this.#clock.movedMs !== undefined;
+    const mayBeStep = !this.#isStarting && Number.isFinite(this.#clockMovedMs);
     if (downtimeMs <= limits.wallClockOffMsMax || mayBeStep) return false;
     reached("downtime-counted");
     this.#resetTo(this.#timeMs + downtimeMs);
@@ -307,6 +307,11 @@ export class ClusterTime {
   /** Whether this member has had no cluster time but that of its log since it started. */
   get #isStarting(): boolean {
     return this.#leaderTerm === 0 && this.#doubtfulUntilMs !== undefined;
+  }
+
+  /** The monotonic time at which the wall clock was last set, or -Infinity if it has not been. */
+  get #clockMovedMs(): number {
+    return this.#clock.movedMs ?? Number.NEGATIVE_INFINITY;
   }
 
   #advancedMs(): number {

@@ -89,21 +89,24 @@ export class LeaderEntries {
   }
 
   /**
-   * Must be called before this node appends a client's entry with the time `timeMs`. After a pause or an
-   * outage, it first extends leases. In a new term, it proposes an entry that lists the live members. Applying
-   * that entry removes the blocked clients of all other members. Returns a refusal if the entry has to wait.
+   * Returns the time for a client's entry that this node is about to append, or a refusal if the entry has to wait.
+   * After a pause or an outage, it first extends leases. In a new term, it proposes an entry that lists the live
+   * members. Applying that entry removes the blocked clients of all other members.
    */
-  prepareAppend(timeMs: number): Refusal | undefined {
-    const { engine, consensus, progress, outages } = this.#parts;
-    const refusal = outages.compensate(timeMs);
+  prepareAppend(): number | Refusal {
+    const { engine, time, consensus, progress, outages } = this.#parts;
+    const { countedMs } = time;
+    const estimateMs = time.estimate();
+    const refusal = outages.compensate(estimateMs);
     if (refusal !== undefined) return refusal;
+    const timeMs = estimateMs + time.countedMs - countedMs;
     this.#extendLeases(timeMs);
-    if (this.#loggedTerm === consensus.term || !consensus.leads) return undefined;
+    if (this.#loggedTerm === consensus.term || !consensus.leads) return timeMs;
     // Unapplied entries may contain blocking commands too. One of them does not count: the no-op that began
     // this term.
     const mayWait = engine.waiters.count > 0 || consensus.status().lastIndex - progress.applied.index > 1;
     if (!engine.rules.applications || !mayWait || this.#logPresent(timeMs)) this.#loggedTerm = consensus.term;
-    return undefined;
+    return timeMs;
   }
 
   /**

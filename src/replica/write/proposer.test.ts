@@ -63,18 +63,19 @@ class Node {
       Object.defineProperty(consensus, name, { get: () => this[name] });
     const first = (): Batch | undefined => (this.#first?.isProposed === false ? this.#first : undefined);
     const queue = Object.defineProperty({ open: { isEmpty: true } }, "unproposed", { get: first });
+    const time = new ClusterTime(this.clock, engine, false);
     this.#proposer = new Proposer({
       changes: { mayForward: () => true, forwarded() {} },
       id: "n1",
       clock: this.clock,
       engine,
-      time: new ClusterTime(this.clock, engine, false),
+      time,
       queue: hasQueue ? this.#line : (queue as unknown as WriteQueue),
       sequencer: new BatchSequencer("n1:i:3", 60_000, this.clock),
       consensus: consensus as unknown as Consensus,
       condition: { isLoading: false },
       quorums: { isOutOfReach: () => false },
-      leaderEntries: { prepareAppend() {} },
+      leaderEntries: { prepareAppend: () => time.estimate() },
       host: { turnSoon: () => void this.turns++, endTurn() {}, readersOf: () => 0 },
     });
   }

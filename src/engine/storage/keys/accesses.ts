@@ -104,7 +104,7 @@ export class Accesses {
 
   /**
    * Stops the decay of LFU counters at `nowMs`, until `resumeDecay` or the next access. Cluster time skips the downtime
-   * of a sole voter and the age of a restored backup, which would otherwise reset all counters.
+   * of the whole cluster and the age of a restored backup, which would otherwise reset all counters.
    */
   pauseDecay(nowMs: number): void {
     if (this.kind === "lfu" && Number.isFinite(nowMs)) this.#pausedMs = Math.max(nowMs, this.#resumedMs);
