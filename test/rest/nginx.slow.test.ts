@@ -1,4 +1,7 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { after, before, describe, test } from "node:test";
 import { Redis } from "@upstash/redis";
 import { Nginx, nginx } from "../support/nginx.ts";
@@ -42,6 +45,16 @@ describe("the REST API behind deploy/nginx.conf", nginx, () => {
     assert.equal(await get(`/append/long/${"v".repeat(12_000)}`), '{"result":12000}');
   });
 
+  test("serves HEAD, PUT and a subscription with GET", async () => {
+    const url = `${proxy.url}/append/methods`;
+    const headers = { authorization: `Bearer ${password}` };
+    assert.equal((await fetch(`${url}/a`, { method: "HEAD", headers })).status, 200);
+    assert.equal(await (await fetch(url, { method: "PUT", headers, body: "b" })).text(), '{"result":2}');
+    const events = (await fetch(`${proxy.url}/subscribe/sport`, { headers })).body!.getReader();
+    assert.match(Buffer.from((await events.read()).value!).toString(), /subscribe,sport/);
+    await events.cancel();
+  });
+
   test("no log has the token of a request that is first tried at a member that is down", async () => {
     for (let count = 0; count < 6; count++) assert.equal(await get("/exists/key"), '{"result":0}');
     assert.doesNotMatch(proxy.recentOutput(), new RegExp(password));
@@ -58,4 +71,23 @@ describe("the REST API behind deploy/nginx.conf", nginx, () => {
     await subscriber.unsubscribe();
     assert.deepEqual(events, ["subscribed", "hello"]);
   });
+});
+
+test("nginx never repeats a request that a member has received, whatever its method", nginx, async (t) => {
+  const received: string[] = [];
+  const dying = createServer((request) => {
+    received.push(`${request.method} ${request.url}`);
+    request.socket.destroy();
+  }).listen(0, "127.0.0.1");
+  t.after(() => dying.close());
+  await once(dying, "listening");
+  const address = `127.0.0.1:${(dying.address() as AddressInfo).port}`;
+  await using proxy = await Nginx.start("http", [address, address, `127.0.0.1:${await reservePort()}`]);
+  const methods = ["GET", "HEAD", "PUT", "POST", "OPTIONS"];
+  for (const method of methods)
+    assert.equal((await fetch(`${proxy.url}/incr/a%2Fb?_token=x`, { method })).status, 502);
+  assert.deepEqual(
+    received,
+    methods.map((method) => `${method} /incr/a%2Fb?_token=x`),
+  );
 });
