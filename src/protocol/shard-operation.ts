@@ -23,8 +23,6 @@ export type ShardOperation = {
   readonly moves: number;
   /** The machines that a rebalance drains, separated by commas; otherwise "". */
   readonly drained: string;
-  /** The drained machines that keep their voter of shard 0 and must not be stopped; absent if there are none. */
-  readonly kept?: string;
   /** The machines that were drained earlier, and that this split or drain uses again; absent if there are none. */
   readonly reused?: string;
   /** Why the operation has failed, or what it is waiting for; otherwise "". */

@@ -104,7 +104,7 @@ test("a script drains a machine for maintenance and uses it again, all at that m
   await untilLayout(cluster, "n1 voter; n1.1 voter");
 });
 
-test("drains of one shard keep a needed voter, reuse a drained machine, and redirect only for cluster clients", async (t) => {
+test("drains of one shard need a replacement, reuse a drained machine, and redirect only for cluster clients", async (t) => {
   await using cluster = await ShardedProcesses.start();
   const leader = async (): Promise<string> => (await cluster.list())[0]!.leader;
   /** Drains a machine while each client repeats a command. Fails at the first error. */
@@ -121,7 +121,9 @@ test("drains of one shard keep a needed voter, reuse a drained machine, and redi
     assert.equal(code, 0, stderr);
     return stderr + stdout;
   };
-  assert.match(await drain("n3"), /^warning: n3 is not retired.*Add a machine.*not retired: n3\n$/s);
+  const refused = await cluster.run("shard", "rebalance", "--drain", "n3");
+  assert.equal(refused.code, 1);
+  assert.match(refused.stderr, /no other machine can take the member of shard 0 from n3/);
   await untilLayout(cluster, "n1 voter,n2 voter,n3 voter");
 
   await cluster.startMachine("n4").sees(/shard rebalance/);
@@ -164,15 +166,15 @@ test("drains of one shard keep a needed voter, reuse a drained machine, and redi
 });
 
 test(
-  "a drain that a leader of 0.2.0 cannot complete warns, and a split that it cannot check is an error",
+  "a drain that a leader of 0.2.0 cannot complete is an error, as is a split that it cannot check",
   requireRelease(thirdRelease, "the other tests drain with this release"),
   async () => {
     await using cluster = new ShardedProcesses({ machines: 1 });
     cluster.startMachine("n1", 1, { program: oldRelease(thirdRelease) });
     await cluster.untilServing(1);
     const { code, stdout, stderr } = await cluster.run("shard", "rebalance", "--drain", "n1");
-    assert.deepEqual([code, stdout], [0, "0 members were moved; not retired: n1\n"]);
-    assert.match(stderr, /n1 is not retired.*Upgrade all members/);
+    assert.deepEqual([code, stdout], [1, ""]);
+    assert.match(stderr, /n1 is not retired/);
 
     await cluster.startMachine("n2", 0).sees(/follows/, "stderr");
     using client = await RawClient.connect(cluster.addressOf("n2").port, cluster.addressOf("n2").host);

@@ -156,14 +156,14 @@ function rebalance(options: Options): Promise<void> {
   return withClient(options, async (client, shards) => {
     const operation = await startOperation(client, words, isSame);
     for (const { id, client: address } of shards[0]!.members)
-      if (machines.includes(id) && !machinesOf(operation.kept).includes(id))
+      if (machines.includes(id))
         await write(
           process.stderr,
           `${id} will stop serving at ${address}: remove that address from your clients. Open connections close during the drain, and may get MOVED before that. If ${id} runs with kvorum start, it then forwards new connections to a member with the same password and TLS settings\n`,
         );
     const ended = await followOperation(client, operation);
-    const checked = ended.state === "done" ? await checkRebalanced(client, ended, voters) : ended;
-    await finish(client, checked, "done", options);
+    if (ended.state === "done") await checkRebalanced(client, machinesOf(ended.drained), voters);
+    await finish(client, ended, "done", options);
   });
 }
 
@@ -186,20 +186,14 @@ async function finish(
   if (operation.state !== expected)
     throw new KvorumError("ERR", operation.state === "done" ? `it was too late to cancel: ${text}` : text);
   if (options.json === true) return;
-  if (operation.state === "done" && operation.kept !== undefined)
-    return say(`${movedText(operation.moves)}; not retired: ${operation.kept.replaceAll(",", ", ")}`);
   // A machine that has just been started may not have joined yet.
   const isUnchanged = operation.kind === "rebalance" && expected === "done" && operation.moves === 0;
   const machines = isUnchanged ? await client.machines() : [];
   await say(machines.length === 0 ? text : `${text} (available machines: ${machines.join(", ")})`);
 }
 
-function movedText(moves: number): string {
-  return `${moves} ${moves === 1 ? "member was" : "members were"} moved`;
-}
-
 function outcomeText({ kind, state, shard, newShard, first, last, moves, error }: ShardOperation): string {
-  const moved = movedText(moves);
+  const moved = `${moves} ${moves === 1 ? "member was" : "members were"} moved`;
   const kept = kind === "rebalance" ? moved : `shard ${shard} keeps its slots`;
   if (state === "failed") return `the ${kind} has failed (${kept}): ${error}`;
   if (state === "canceled") return `the ${kind} was canceled: ${kept}`;

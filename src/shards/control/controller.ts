@@ -357,7 +357,7 @@ export class Controller {
     await poll(server.clock, { timeoutMs: discoveryMs, backoff: { minMs: pollMs } }, isDiscovered);
     const { drained, isForced } = request;
     const running = await this.#machines.confirmRunning(this.#machines.retired, discoveryMs);
-    const { moves, targets, kept, reused, ...changes } = planRebalance(
+    const { moves, targets, reused, ...changes } = planRebalance(
       directory.map,
       this.#machines,
       request,
@@ -370,7 +370,6 @@ export class Controller {
       kind: "rebalance",
       drained,
       targets,
-      kept,
       reused,
       plannedMoves: moves.length,
       isChecked: !isForced,

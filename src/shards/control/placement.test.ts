@@ -170,23 +170,25 @@ function machinesOf(available: string, retired: string = "", isReplaced: boolean
   } as unknown as Machines;
 }
 
-test("a drain leaves the voters that shard 0 needs in place, and lists them", () => {
-  const plan = planRebalance(mapOf("abcd"), machinesOf("abcd"), { drained: [..."ab"] });
-  assert.deepEqual([plan.moves.map(({ from }) => from), plan.kept], [["a"], ["b"]]);
-  assert.equal(rebalanced("abc a", "abc", "a"), "abc bc");
-  assert.equal(rebalanced("a", "a", "a", 1), "a");
+test("a drain is refused if a required voter of shard 0 has no replacement", () => {
+  assert.throws(
+    () => planRebalance(mapOf("abcd"), machinesOf("abcd"), { drained: [..."ab"] }),
+    /shard 0 from b: add a machine first, or accept fewer voters with --voters 2$/,
+  );
+  assert.equal(rebalanced("abc a", "abc", "a", 2), "bc bc");
+  assert.throws(() => rebalanced("a", "a", "a", 1), /shard 0 from a: add a machine first$/);
 });
 
 test("a drain uses as few drained machines as possible, and only those that are running", () => {
   for (const map of [mapOf("bce"), mapOf("bce bce")]) {
     const outcome = (available: string, drained: string): string[] => {
       const plan = planRebalance(map, machinesOf(available, "ad"), { drained: [...drained] }, [..."ad"]);
-      return [plan.reused, plan.retired!, plan.kept].map((ids) => ids.join(""));
+      return [plan.reused, plan.retired!].map((ids) => ids.join(""));
     };
-    assert.deepEqual(outcome("bce", "b"), ["a", "d", ""]);
-    assert.deepEqual(outcome("bce", "ab"), ["d", "a", ""]);
-    assert.deepEqual(outcome("bce", "bc"), ["ad", "", ""]);
-    assert.deepEqual(outcome("bcef", "b"), ["", "ad", ""]);
+    assert.deepEqual(outcome("bce", "b"), ["a", "d"]);
+    assert.deepEqual(outcome("bce", "ab"), ["d", "a"]);
+    assert.deepEqual(outcome("bce", "bc"), ["ad", ""]);
+    assert.deepEqual(outcome("bcef", "b"), ["", "ad"]);
   }
   assert.throws(
     () => planRebalance(mapOf("bce bce"), machinesOf("bce", "a"), { drained: ["b"] }),
@@ -200,7 +202,11 @@ test("a replaced machine returns to shard 0 as a learner, which is promoted once
   const map = afterMove(mapOf("bce"), plan.moves[0]!);
   assert.deepEqual(allMoves(map, [..."abcef"], ["e"], 3, [], ["a"]), [{ shard: 0, to: "a", from: "e" }]);
   assert.deepEqual(allMoves(map, [..."abce"], [], 4, [], ["a"]), [{ shard: 0, to: "a" }]);
-  assert.deepEqual(allMoves(map, [..."abce"], ["e"], 3), [], "a read replica is not promoted");
+  assert.throws(
+    () => allMoves(map, [..."abce"], ["e"], 3),
+    /no other machine/,
+    "a read replica is not promoted",
+  );
   const { moves } = planRebalance(mapOf("bce"), machinesOf("bce", "a", false), { drained: [] }, ["a"]);
   assert.deepEqual(moves, [{ shard: 0, to: "a", isLearner: false }]);
 });

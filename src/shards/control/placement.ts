@@ -100,8 +100,8 @@ export function nextShardNumber(map: ShardMap, lastShard: number, merged: Tombst
 
 /**
  * Returns the next step of a rebalance; undefined if none is left. A member of shard 0 moves only off a drained
- * machine (last), because clients are configured with its ports, and it stays if it is needed and cannot be replaced.
- * Throws KvorumError if a required voter of another shard has no replacement.
+ * machine (last), because clients are configured with its ports.
+ * Throws KvorumError if a required voter has no replacement.
  */
 export function nextMove(
   map: ShardMap,
@@ -132,11 +132,11 @@ export function nextMove(
       const [to] = candidatesFor(info);
       if (to !== undefined || others >= Math.min(votersMin, intendedVoters))
         return { shard: info.shard, to, from };
-      if (info !== home)
-        throw new KvorumError(
-          "ERR",
-          `no other machine can take the member of shard ${info.shard} from ${from}: add a machine first`,
-        );
+      const alternative = others > 0 ? `, or accept fewer voters with --voters ${others}` : "";
+      throw new KvorumError(
+        "ERR",
+        `no other machine can take the member of shard ${info.shard} from ${from}: add a machine first${alternative}`,
+      );
     }
   for (const info of map) {
     const { length } = votersOf(info);

@@ -2,13 +2,12 @@ import { KvorumError } from "../../base/errors.ts";
 import type { RebalanceRequest } from "../../peers/actions/operations.ts";
 import type { ShardInfo } from "../../protocol/shard-map.ts";
 import type { Machines } from "./machines.ts";
-import { afterMove, allMoves, defaultVoters, hasMember, membersOn } from "./placement.ts";
+import { allMoves, defaultVoters, hasMember } from "./placement.ts";
 import type { ControlState, Move } from "./state.ts";
 
 interface RebalancePlan extends Pick<ControlState, "retired" | "voters"> {
   readonly targets: readonly string[];
   readonly moves: readonly Move[];
-  readonly kept: readonly string[];
   readonly reused: readonly string[];
 }
 
@@ -38,15 +37,12 @@ export function planRebalance(
       );
     const retired = machines.retired.filter((id) => !returning.includes(id));
     const moves = allMoves(map, targets, drained, voters, machines.vacated, machines.standbys);
-    const after = moves.reduce<readonly ShardInfo[]>(afterMove, map);
-    const kept = drained.filter((id) => membersOn(after, id) > 0);
-    return { retired, voters, targets, moves, kept, reused: drained.length > 0 ? returning : [] };
+    return { retired, voters, targets, moves, reused: drained.length > 0 ? returning : [] };
   };
   const spares = running.filter((id) => !drained.includes(id));
   for (let count = 0; drained.length > 0 && count < spares.length; count++)
     try {
-      const plan = planWith(spares.slice(0, count));
-      if (plan.kept.length === 0) return plan;
+      return planWith(spares.slice(0, count));
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
     }

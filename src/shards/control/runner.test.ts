@@ -58,10 +58,9 @@ async function finish(operation: object): Promise<ControlState> {
   return state;
 }
 
-test("a drain fails if a machine keeps its voter of shard 0 against the plan", async () => {
-  const drain = { kind: "rebalance", drained: ["a"] };
-  assert.equal((await finish({ ...drain, kept: ["a"] })).operation?.state, "done");
-  assert.equal((await finish({ ...drain, kept: [] })).operation?.state, "failed");
+test("a drain fails if a machine keeps its voter of shard 0, even if release 0.6.0 has planned that", async () => {
+  const { operation, retired } = await finish({ kind: "rebalance", drained: ["a"], kept: ["a"] });
+  assert.deepEqual([operation?.state, retired ?? []], ["failed", []]);
 });
 
 test("a reused machine that has received no member is retired again", async () => {

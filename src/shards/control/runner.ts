@@ -59,12 +59,10 @@ export class OperationRunner {
     const common = { id, kind, state, ...progress, ...none, ...(reused && { reused }) };
     if (operation.kind === "rebalance") {
       const { move, moves, plannedMoves = 0 } = operation;
-      const kept = operation.kept?.join(",");
       const overall = Math.floor((100 * moves + progress.percent) / Math.max(plannedMoves, moves + 1));
       return {
         ...common,
         shard: move?.shard ?? -1,
-        ...(kept && { kept }),
         ...{ from: move?.from ?? "", to: move?.to ?? "", moves, drained: operation.drained.join(",") },
         ...(state === "running" && { percent: overall }),
       };
@@ -236,24 +234,13 @@ export class OperationRunner {
     }
     const home = map.find(({ shard }) => shard === homeShard)!;
     if (move === undefined) {
-      const kept = drained.filter((id) => hasMember(home, id));
-      const emptied = drained.filter((id) => !kept.includes(id));
-      const unplanned = kept.filter((id) => operation.kept?.includes(id) === false);
-      if (unplanned.length > 0) {
-        const error = `no machine is available to replace ${unplanned.join(", ")} in shard 0: start or add one, then drain again`;
-        return this.#finish(
-          state,
-          { ...operation, state: "failed", error, kept },
-          { retired: withRetired(state, emptied) },
-        );
-      }
-      const isEmptying = emptied.some((id) => this.#machines.memberOn(id, homeShard));
+      const isEmptying = drained.some((id) => this.#machines.memberOn(id, homeShard));
       if (isEmptying && this.#nowMs - this.#healthyMs < emptyingMsMax) return;
       const voters = votersAfterRebalance(map, intendedVoters, drained.length > 0);
       return this.#finish(
         state,
-        { ...operation, state: "done", kept },
-        { voters, retired: withRetired(state, emptied) },
+        { ...operation, state: "done" },
+        { voters, retired: withRetired(state, drained) },
       );
     }
     // The data or the machines may have changed since the plan was made, so check the memory again.

@@ -91,8 +91,6 @@ export interface RebalanceOperation extends OperationBase {
   readonly kind: "rebalance";
   /** The machines that must end up without members. */
   readonly drained: readonly string[];
-  /** The drained machines that keep their voter of shard 0. Until the rebalance is done, this is the plan. */
-  readonly kept?: readonly string[];
   /** The machines that were available at the start. A new leader waits for their reports. */
   readonly targets?: readonly string[];
   /** Set unless the rebalance was forced. It then fails before a move for which the memory does not suffice. */
