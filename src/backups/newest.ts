@@ -14,6 +14,7 @@ import { readSnapshotMeta } from "../log/snapshots/snapshot-file.ts";
 import type { FileSource } from "../platform/disk/disk.ts";
 import { isS3Code } from "../platform/s3/errors.ts";
 import { chooseCluster, clusterIdInName, oldestFirst, type StoredCluster } from "./clusters.ts";
+import { refuseIfDiverged } from "./copies.ts";
 import { formatOf } from "./format.ts";
 import type { BackupLocation } from "./locate.ts";
 
@@ -75,6 +76,7 @@ export async function newestBackups(
   const set = newestSet(backups);
   for (const one of unreadable) refuseIfNewer(one, set);
   if (set === undefined) throw incomplete(path, backups);
+  for (const one of set) refuseIfDiverged(one, backups);
   const lines = set.map(({ file, meta }) => {
     const role = set.length === 1 ? `the newest backup of ${backups.length} in ${path}` : shardText(meta);
     return `using ${basename(file)}, taken ${new Date(meta.createdWallMs).toISOString()}: ${role}`;

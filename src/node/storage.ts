@@ -53,6 +53,8 @@ export interface Storage {
   readonly history: () => LogHistory | undefined;
   /** Returns the cluster id, or "" if there is none or it is not known yet. */
   readonly clusterId: () => string;
+  /** See `Identity.copyId`. */
+  readonly copyId?: string | undefined;
   readonly wasFoundedAlone?: boolean;
   /** Whether the node is part of a cluster, as far as that is known before its log is read. */
   readonly hasOtherMembers?: boolean;
@@ -241,6 +243,7 @@ async function durable(
     network: link.network,
     history: () => durable.history,
     clusterId: () => (directory.identity.isUnbound ? "" : directory.identity.clusterId),
+    copyId: directory.identity.copyId,
     wasFoundedAlone,
     hasOtherMembers:
       !wasFoundedAlone || (directory.snapshots.newest()?.configuration?.members.length ?? 1) > 1,

@@ -5,6 +5,7 @@ import { parseArchiveName } from "../../log/archive/archive-name.ts";
 import { type Backup, ownershipOf } from "../../log/check/shard-set.ts";
 import { parseBackupName } from "../../log/snapshots/backup-name.ts";
 import { clusterIdInName } from "../clusters.ts";
+import { refuseIfDiverged } from "../copies.ts";
 import type { BackupLocation } from "../locate.ts";
 import { inspectBackups } from "../newest.ts";
 import { ArchiveGroup, type LogFile } from "./archive-group.ts";
@@ -24,9 +25,12 @@ export async function readArchiveHistories(location: BackupLocation): Promise<Hi
     if (name !== undefined) groupOf(name.clusterId, name.group).addLog(file, name);
   });
   const damage: [file: string, error: string][] = [];
-  for (const backup of await inspectBackups(source, files)) {
+  const found = await inspectBackups(source, files);
+  const readable = found.filter((one) => "meta" in one);
+  for (const backup of found) {
     if ("error" in backup) damage.push([backup.file, backup.error.message]);
     else {
+      refuseIfDiverged(backup, readable);
       const placed = placeBackup(backup, groups);
       if (placed !== undefined) groupOf(backup.meta.clusterId, placed.group).bases.push(placed.base);
     }

@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { KvorumError } from "../../base/errors.ts";
 import { isHex } from "../../base/node-id.ts";
 import { reached } from "../../base/reached.ts";
-import type { Disk } from "../../platform/disk/disk.ts";
+import type { Disk, Inode } from "../../platform/disk/disk.ts";
 import type { Random } from "../../platform/random.ts";
 import { corruptionHelp } from "../fault.ts";
 import { readSmallFile, replaceSmallFile, type SmallFile } from "./small-file.ts";
@@ -51,6 +51,13 @@ export interface Identity {
    * flag, each restart would increment `boot` until the peers accepted the copy.
    */
   readonly isOutdatedCopy?: true;
+  /** The data directory at the last start. */
+  readonly inode?: Inode;
+  /**
+   * Random ID (8 hexadecimal digits), generated whenever the node starts in another directory than `inode`. It keeps
+   * the backups of a copy apart from those of the original, which may still be running.
+   */
+  readonly copyId?: string;
 }
 
 /** An initial cluster member. `about` is its metadata string in the Raft configuration. */
@@ -108,6 +115,8 @@ export async function readIdentity(disk: Disk, directory: string): Promise<Ident
     ...(joinedAt !== undefined && { joinedAt }),
     ...(isVoid && { isVoid }),
     ...(isOutdatedCopy && { isOutdatedCopy }),
+    ...(value.inode && { inode: value.inode }),
+    ...(value.copyId !== undefined && { copyId: value.copyId }),
   };
 }
 
@@ -142,9 +151,22 @@ export async function openIdentity(
   // A node that was waiting to join a cluster, but is now started without one, bootstraps its own cluster.
   const { isUnbound, ...own } = before;
   const isStillUnbound = isUnbound && cluster === "unbound";
-  const identity = { ...own, ...(isStillUnbound && { isUnbound }), boot: before.boot + 1 };
+  const inode = await disk.inodeOf?.(directory);
+  const identity = {
+    ...own,
+    ...(isStillUnbound && { isUnbound }),
+    ...(inode && { inode }),
+    ...(isCopy(before.inode, inode) && { copyId: random.bytes(4).toString("hex") }),
+    boot: before.boot + 1,
+  };
   await saveIdentity(disk, directory, identity);
   return identity;
+}
+
+function isCopy(before: Inode | undefined, now: Inode | undefined): boolean {
+  if (before === undefined || now === undefined) return false;
+  const hasTimes = before.createdNs !== undefined && now.createdNs !== undefined;
+  return before.number !== now.number || (hasTimes && before.createdNs !== now.createdNs);
 }
 
 /**
@@ -207,6 +229,7 @@ function isIdentity(value: SmallFile): value is SmallFile & Identity {
     (value.isUnbound === undefined || value.isUnbound === true) &&
     (value.isVoid === undefined || value.isVoid === true) &&
     (value.isOutdatedCopy === undefined || value.isOutdatedCopy === true) &&
+    (value.copyId === undefined || isHex(value.copyId, 8)) &&
     (value.group === undefined || Number.isSafeInteger(value.group)) &&
     (value.joinedAt === undefined || Number.isSafeInteger(value.joinedAt)) &&
     (value.founders === undefined || (Array.isArray(value.founders) && value.founders.every(isFounder)))

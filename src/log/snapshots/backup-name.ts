@@ -6,7 +6,18 @@ export interface Owner {
   readonly group: number;
 }
 
+/** Returns the node ID under which a member writes backups and archive files. No configured ID contains "~". */
+export function writerIdOf(nodeId: string, copyId: string | undefined): string {
+  return copyId === undefined ? nodeId : `copy-${copyId}~${nodeId}`;
+}
+
+/** Returns the node ID within a result of `writerIdOf`. */
+export function nodeIdOf(writerId: string): string {
+  return writerId.slice(writerId.indexOf("~") + 1);
+}
+
 export interface BackupName {
+  /** See `writerIdOf`. */
   readonly nodeId: string;
   readonly ms: number;
   /** Absent in the names that releases up to 0.3.0 have written. */

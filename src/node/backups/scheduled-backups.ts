@@ -1,6 +1,6 @@
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
-import { backupName } from "../../log/snapshots/backup-name.ts";
+import { backupName, nodeIdOf } from "../../log/snapshots/backup-name.ts";
 import type { SnapshotMeta } from "../../log/snapshots/snapshot-file.ts";
 import { decodeMemberMetadata } from "../../peers/member-metadata.ts";
 import type { Clock, Timer } from "../../platform/clock.ts";
@@ -32,6 +32,7 @@ export interface BackupParts {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly replica: Replica;
+  /** The node ID in file names. See `writerIdOf`. */
   readonly nodeId: string;
   /** Returns the applied log; undefined until the node has loaded its data and belongs to a cluster. */
   readonly history: () => LogHistory | undefined;
@@ -164,7 +165,8 @@ export class ScheduledBackups implements BackupState {
    */
   isJoiningSplit(): boolean {
     const { replica, nodeId } = this.#parts;
-    const about = replica.status?.configuration.members.find(({ id }) => id === nodeId)?.about ?? "";
+    const about =
+      replica.status?.configuration.members.find(({ id }) => id === nodeIdOf(nodeId))?.about ?? "";
     const { parent } = replica.store.shard.ownership;
     return decodeMemberMetadata(about)?.split !== undefined || parent !== undefined;
   }

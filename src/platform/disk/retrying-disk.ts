@@ -84,6 +84,10 @@ export class RetryingDisk implements Disk {
     return this.#disk.volumeId;
   }
 
+  get inodeOf(): Disk["inodeOf"] {
+    return this.#disk.inodeOf;
+  }
+
   freeBytes(directory: string): Promise<number> {
     return this.#retryPolicy.call(() => this.#disk.freeBytes(directory));
   }
