@@ -12,6 +12,7 @@ export type Protocol = "redis" | "text";
  * in only one of them:
  *
  *     INCR a, INFO, *2              Redis: a command that the text protocol lacks, or a RESP array
+ *     SET a b EX 60                 Redis: the text protocol would store the options as part of the value
  *     STATUS, DELETE a, QUIT        the text protocol
  *     SET a b, GET a, NO_SUCH       ambiguous: a later line may decide
  *
@@ -76,6 +77,7 @@ export class ProtocolDetector {
       if (word === "QUIT" && this.#hasPinged && isCarriageReturn) return "redis";
     }
     if (textOnly.has(word)) return "text";
+    if (word === "SET" && hasSetOptions(bytes, at, newline)) return "redis";
     const isBinary = isCarriageReturn && /^\*\d+$/.test(word);
     return isBinary || redisOnly.has(word) ? "redis" : undefined;
   }
@@ -137,4 +139,21 @@ function isLikelyText(bytes: Buffer, at: number, newline: number): boolean {
   return args.count > 3 && !setOptions.test(args.text(3));
 }
 
+/** Whether a SET continues with options after its value, and ends with a condition or an expiry. */
+function hasSetOptions(bytes: Buffer, at: number, newline: number): boolean {
+  if (!endsWithSetOption(bytes, at, newline)) return false;
+  const args = new Arguments();
+  return (
+    new InlineSplitter().split(bytes, at, newline, args) && args.count > 3 && setOptions.test(args.text(3))
+  );
+}
+
+/** Whether bytes[at, end) end with a condition or an expiry of Redis' SET. */
+export function endsWithSetOption(bytes: Buffer, at: number, end: number): boolean {
+  return lastSetOption.test(bytes.toString("latin1", Math.max(at, end - tailBytes), end));
+}
+
+/** The number of bytes at the end of a line that are searched for the options of SET. */
+const tailBytes = 64;
+const lastSetOption = / (?:NX|XX|KEEPTTL|(?:EX|PX|EXAT|PXAT) +\d+)(?: +GET)?\s*$/i;
 const setOptions = /^(?:NX|XX|GET|EX|PX|EXAT|PXAT|KEEPTTL|IFEQ|IFREV)$/i;

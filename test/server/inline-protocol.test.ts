@@ -16,7 +16,7 @@ test("inline-protocol text treats all lines as the text protocol, and RESP still
 test("inline-protocol redis treats a single line that is valid in both protocols as Redis", async () => {
   await using live = await LiveServer.start({ inlineProtocol: "redis" });
   using client = await RawClient.connect(live.port);
-  client.send("SET a v EX 60\n");
+  client.send("SET a v\n");
   assert.equal(await client.line(), "+OK\r");
   using other = await RawClient.connect(live.port);
   assert.equal(await other.call("GET", "a"), "v");

@@ -29,12 +29,12 @@ async function received(
 }
 
 describe("lines are Redis inline commands when", () => {
-  const lines = 'SET a hello\nSET b "two words"\nSET c abc EX 60\nGET b\n';
+  const lines = 'SET a hello\nSET b "two words"\nSET c abc\nGET b\n';
   const answers = "+OK\r\n+OK\r\n+OK\r\n$9\r\ntwo words\r\n";
 
   test("a RESP command follows, however the bytes are split", async () => {
     const bytes = `${lines}TTL c\n${lastEcho}`;
-    const expected = `${answers}:60\r\n${lastAnswer}`;
+    const expected = `${answers}:-1\r\n${lastAnswer}`;
     for (let cut = 1; cut < bytes.length; cut++)
       assert.equal(await received([bytes.slice(0, cut), bytes.slice(cut)]), expected, `cut at ${cut}`);
     assert.equal(await received([...bytes]), expected);
@@ -66,7 +66,7 @@ describe("lines are Redis inline commands when", () => {
   });
 
   test("more arrive without a pause than can be buffered", async () => {
-    const line = 'SET key "two words" EX 60\n';
+    const line = 'SET key "two words"\n';
     const count = Math.ceil(limits.openingBytesMax / line.length) + 1;
     const answer = await received([line.repeat(count), "GET key\r\n"]);
     assert.equal(answer.length, count * 5 + "$9\r\ntwo words\r\n".length);
@@ -108,9 +108,9 @@ describe("a load balancer's probes are answered as by Redis:", () => {
 
 describe("lines are the text protocol when", () => {
   test("the client waits for an answer", async () => {
-    const pieces = ['SET a "b" EX 9\n', 50, "GET a\n", "INCR a\n", "*1\r\n"];
+    const pieces = ["SET a b\n", 50, 'SET a "b" EX 9\n', "GET a\n", "INCR a\n", "*1\r\n"];
     const unknown = ["INCR", "*1"].map((word) => `ERROR unknown command '${word}': try HELP\n`).join("");
-    assert.equal(await received(pieces), `OK\nVALUE "b" EX 9\n${unknown}`);
+    assert.equal(await received(pieces), `OK\nOK\nVALUE "b" EX 9\n${unknown}`);
     assert.equal(await received(["PING\n", 100, "GET a\n", 50]), "+PONG\r\nNOT_FOUND\n");
     assert.equal(await received(["SET a b\nGET a\nDEL a b", 100]), "OK\nVALUE b\n");
   });

@@ -169,6 +169,8 @@ test("kvorum's own maxmemory and the text protocol keep their meaning, with a wa
   const node = await SpawnedNode.start("--maxmemory", "32mb");
   t.after(() => node.kill());
   await using client = await RawClient.connect(node.port);
+  client.send("GET lock\n");
+  await client.line();
   client.send("SET lock Zq9 NX EX 60\nSET lock Zq9 px 5\n");
   for (let i = 0; i < 2; i++) assert.match(await client.line(), /^ERROR OOM/);
   await node.stop();

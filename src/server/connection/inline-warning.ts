@@ -2,6 +2,7 @@ import type { Clock } from "../../platform/clock.ts";
 import type { Logger } from "../../platform/logger.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import { commandNamed } from "../../protocol/commands/table.ts";
+import { endsWithSetOption } from "../../protocol/protocol-detector.ts";
 import type { TextVerb } from "../../protocol/text.ts";
 import type { Settings } from "../../settings/settings.ts";
 
@@ -12,9 +13,6 @@ interface Parts {
 }
 
 const intervalMs = 60_000;
-/** The number of bytes at the end of a value that are searched for the options of SET. */
-const tailBytes = 64;
-const setOption = / (?:NX|XX|KEEPTTL|(?:EX|PX|EXAT|PXAT) +\d+)(?: +GET)? *$/i;
 
 /** Warns when a client of the text protocol seems to expect Redis' inline commands. It never logs their arguments. */
 export class InlineWarning {
@@ -29,13 +27,8 @@ export class InlineWarning {
   /** Examines a valid line. People at a terminal end their lines with LF, and health checks for Redis with CRLF. */
   checkCommand(client: string, verb: TextVerb, args: Arguments, endsWithCrlf: boolean): void {
     if (verb === "AUTH" && endsWithCrlf) this.#warn(client, "AUTH replies OK instead of +OK");
-    if (verb !== "SET") return;
-    const tail = args.bytes.toString(
-      "latin1",
-      Math.max(args.start[2]!, args.end[2]! - tailBytes),
-      args.end[2],
-    );
-    if (setOption.test(tail)) this.#warn(client, "SET stores its options as part of the value");
+    if (verb === "SET" && endsWithSetOption(args.bytes, args.start[2]!, args.end[2]!))
+      this.#warn(client, "SET stores its options as part of the value");
   }
 
   /** Examines the error for an invalid line. */
