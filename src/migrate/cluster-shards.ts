@@ -1,4 +1,4 @@
-import { parseAddress } from "../base/address.ts";
+import { type Address, parseAddress } from "../base/address.ts";
 import { KvorumError } from "../base/errors.ts";
 import { type Reply, ReplyError } from "../protocol/reply.ts";
 import type { RequestArgument } from "../protocol/request-encoder.ts";
@@ -27,14 +27,19 @@ export async function shardsOf(call: Call, name: string): Promise<readonly Shard
 /** Sends a command to a shard's leader, or to another member if that is down. Rejects on an error reply. */
 export async function callShard(
   target: Target,
-  { shard, members }: ShardInfo,
+  shard: ShardInfo,
   words: readonly RequestArgument[],
   callMs: number,
 ): Promise<Reply> {
-  const addresses = members.flatMap(({ client }) => parseAddress(client) ?? []);
-  if (addresses.length === 0) throw new KvorumError("ERR", `the members of shard ${shard} are not known`);
-  const line = await dial({ ...target, addresses }, { callMs });
+  const line = await dial({ ...target, addresses: addressesOf(shard) }, { callMs });
   const reply = await line.call(words).finally(() => line.close());
   if (!(reply instanceof ReplyError)) return reply;
-  throw new KvorumError("ERR", `shard ${shard} refuses ${words[0]}: ${reply.message}`);
+  throw new KvorumError("ERR", `shard ${shard.shard} refuses ${words[0]}: ${reply.message}`);
+}
+
+/** Returns the client addresses of a shard's members. Throws `KvorumError` if none is known. */
+export function addressesOf({ shard, members }: ShardInfo): Address[] {
+  const addresses = members.flatMap(({ client }) => parseAddress(client) ?? []);
+  if (addresses.length === 0) throw new KvorumError("ERR", `the members of shard ${shard} are not known`);
+  return addresses;
 }

@@ -96,7 +96,7 @@ const rangeBytes = 1_048_576; // 1 MiB
  * Reads a list in pages by index. Elements may be skipped or repeated if a client shifts them between two
  * pages.
  */
-export async function readList(
+async function readList(
   ask: SendCommand,
   key: Buffer,
   sink: ValueSink,
@@ -169,7 +169,7 @@ async function giveFields(
 }
 
 /** Flattens an array reply into Buffers. RESP3 may nest pairs and return scores as numbers. */
-export function textsOf(reply: Reply): Buffer[] {
+function textsOf(reply: Reply): Buffer[] {
   if (!Array.isArray(valid(reply))) return [];
   return (reply as readonly Reply[])
     .flat()

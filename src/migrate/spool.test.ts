@@ -1,13 +1,9 @@
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
-import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { LiveServer } from "../../test/support/server/live-server.ts";
-import { TemporaryFolder } from "../../test/support/temporary-folder.ts";
 import { systemDisk } from "../platform/disk/disk-system.ts";
 import { DestinationKeys } from "./destination-keys.ts";
-import { writeRdb } from "./files/write-rdb.ts";
-import { tooLarge } from "./read-value.ts";
 import { type KeySource, KeyTransfer } from "./redis/key-transfer.ts";
 import { ImportReport } from "./report.ts";
 
@@ -50,32 +46,4 @@ test("an import deletes its spool after one pass, after two passes and after a f
   const open = () => () => Promise.reject(new Error("connection lost"));
   await assert.rejects(new KeyTransfer(parts, { ...source, open }).copy(), /connection lost/);
   assert.deepEqual(filesExist(), [false, false, false]);
-});
-
-test("an export deletes the spool of a large value that is written, unreadable or deleted", async (t) => {
-  const cluster = await start(t);
-  using folder = new TemporaryFolder();
-  const out = await systemDisk.open(join(folder.path, "dump.rdb"), { mode: "create" });
-  const filesExist = watchFiles(t);
-  const ask = cluster.ask.bind(cluster);
-  const exportKeys = async (beforeRead: () => Promise<unknown>): Promise<number> => {
-    cluster.ask = async (db, words) => {
-      if (words[0] === "LRANGE") await beforeRead();
-      return words[0] === "DUMP" ? tooLarge : ask(db, words);
-    };
-    return (await writeRdb(cluster, out, "redis", () => {})).keys;
-  };
-  try {
-    assert.equal(await exportKeys(async () => {}), 1);
-    assert.deepEqual(filesExist(), [false]);
-
-    const fail = () => Promise.reject(new Error("connection lost"));
-    await assert.rejects(exportKeys(fail), /connection lost/);
-    assert.deepEqual(filesExist(), [false, false]);
-
-    assert.equal(await exportKeys(() => ask(0, ["DEL", "list"])), 0);
-    assert.deepEqual(filesExist(), [false, false, false]);
-  } finally {
-    await out.close();
-  }
 });

@@ -10,7 +10,7 @@ import { valueTypes } from "./value.ts";
 
 /**
  * Encodes a stream, starting at its first node. The type and node count precede that data but are only known
- * at the end, so `ValueWriter.beginStream` writes them.
+ * at the end, so `ValueWriter.stream` writes them.
  */
 export class StreamWriter implements StreamSink {
   readonly out: Output = new Output();

@@ -5,7 +5,7 @@ import { beginDocument, endDocument } from "./module.ts";
 import type { Output } from "./output.ts";
 import { SmallCollection } from "./small-collection.ts";
 import { Text } from "./text.ts";
-import { type StreamSink, type StreamState, type ValueKind, type ValueSink, valueTypes } from "./value.ts";
+import { type StreamSink, type ValueKind, type ValueSink, valueTypes } from "./value.ts";
 import { type RdbVersion, valkeyVersion } from "./version.ts";
 import { StreamWriter } from "./write-stream.ts";
 
@@ -23,8 +23,6 @@ export class ValueWriter implements ValueSink {
    * `Text.roundsLargeIntegers`.
    */
   roundsLargeIntegers = false;
-  /** Converts the metadata and groups of each stream before they are encoded. */
-  adaptStream = (state: StreamState): StreamState => state;
   readonly #field = new Text();
   #kind: ValueKind = "string";
   #isSmall = false;
@@ -104,20 +102,12 @@ export class ValueWriter implements ValueSink {
     return {
       entry: (entry) => writer.entry(entry),
       end: (state) => {
-        writer.end(this.adaptStream(state));
-        this.beginStream(writer);
-        this.encoded(writer.out.take());
+        writer.end(state);
+        this.#writeType(writer.type);
+        this.#out.length(writer.nodes);
+        this.#out.raw(writer.out.bytes, 0, writer.out.end);
       },
     };
-  }
-
-  /**
-   * Writes the header of a stream that a StreamWriter has finished encoding. Pass its bytes to `encoded`
-   * next.
-   */
-  beginStream({ type, nodes }: StreamWriter): void {
-    this.#writeType(type);
-    this.#out.length(nodes);
   }
 
   /** Writes a JSON document in the format that Redis with RedisJSON 2 or later and Valkey can read. */
@@ -141,10 +131,6 @@ export class ValueWriter implements ValueSink {
   beginEncoded(type: number): Output {
     this.#writeType(type);
     return this.#out;
-  }
-
-  encoded(bytes: Buffer): void {
-    this.#out.raw(bytes, 0, bytes.length);
   }
 
   unknown(what: string): void {

@@ -1,8 +1,10 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { readdirSync } from "node:fs";
+import { type AddressInfo, createConnection, createServer } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
-import { limits } from "../../src/base/limits.ts";
+import { stagingNameOf } from "../../src/protocol/staging-name.ts";
 import { type Ending, runKvorum } from "../support/command-line.ts";
 import { redis, startRedis } from "../support/redis-server.ts";
 import { LiveServer } from "../support/server/live-server.ts";
@@ -93,41 +95,64 @@ test("streams with groups round-trip through a file that Redis 7 loads", redis, 
   }
 });
 
-test("a large list that a client rotates is exported consistently, or not at all", async (context) => {
-  // The server runs in this process: a few thousand elements are too many for its DUMP then.
-  const usual = { ...limits };
-  context.after(() => Object.assign(limits, usual));
-  Object.assign(limits, { dumpElementsMax: 1_000 });
+test("an export needs only SYNC and INFO, names a missing permission, and omits staging keys", async () => {
   using folder = new TemporaryFolder();
   const file = join(folder.path, "dump.rdb");
   await using origin = await LiveServer.start();
   await using client = connect(origin.port);
-  const numbers = Array.from({ length: 30_000 }, (_, i) => i);
-  await client.rpush("queue", ...numbers);
+  await client.mset("k", "v", stagingNameOf("large", "1"), "omitted");
+  const login = ["--user", "reader", "--password", "pw"];
+  await client.acl("SETUSER", "reader", "on", ">pw", "~*", "+@read", "+@connection", "+info");
+  const denied = await exportTo(file, origin.port, ...login);
+  assert.match(denied.stderr, /^kvorum: \S+ refuses SYNC: NOPERM .*needs the permission \+sync/);
+  assert.deepEqual([denied.code, readdirSync(folder.path)], [1, []]);
+  await client.acl("SETUSER", "reader", "-@all", "+info", "+sync");
+  assert.match((await exportTo(file, origin.port, ...login)).stdout, /: 1 keys/);
+});
 
-  async function exportWhileTurning(): Promise<Ending> {
-    let isOver = false;
-    const ended = exportTo(file, origin.port, "--force").finally(() => {
-      isOver = true;
-    });
-    while (!isOver) await client.lmove("queue", "queue", "LEFT", "RIGHT");
-    return ended;
-  }
+/** Forwards connections to a port, and awaits `onReply` before each chunk of a reply. If that resolves with false, it disconnects. */
+async function startProxy(
+  port: number,
+  onReply: (chunk: Buffer) => Promise<boolean>,
+): Promise<{ port: number } & Disposable> {
+  const proxy = createServer(async (client) => {
+    const server = createConnection(port, "127.0.0.1");
+    client.on("error", () => server.destroy()).pipe(server);
+    try {
+      for await (const chunk of server) {
+        if (!(await onReply(chunk))) break;
+        client.write(chunk);
+      }
+      client.end();
+    } catch {
+      client.destroy();
+    }
+  });
+  await once(proxy.listen(0, "127.0.0.1"), "listening");
+  return { port: (proxy.address() as AddressInfo).port, [Symbol.dispose]: () => void proxy.close() };
+}
 
-  assert.equal((await exportWhileTurning()).stderr, "");
+test("an export has one point in time, and leaves no file if its transfer is cut off", async () => {
+  using folder = new TemporaryFolder();
+  const file = join(folder.path, "dump.rdb");
+  await using origin = await LiveServer.start();
+  await using client = connect(origin.port);
+  const keys = Array.from({ length: 3_000 }, (_, i) => `key:${i}`);
+  let round = 0;
+  const writeAll = (): Promise<string> =>
+    client.mset(keys.flatMap((key) => [key, `${round} ${"x".repeat(15)}`]));
+  await writeAll();
+
+  using cutting = await startProxy(origin.port, async (chunk) => !chunk.includes("key:"));
+  const cut = await exportTo(file, cutting.port);
+  assert.deepEqual([cut.code, readdirSync(folder.path)], [1, []]);
+
+  using writing = await startProxy(origin.port, async () => {
+    round++;
+    return (await writeAll()) === "OK";
+  });
+  assert.equal((await exportTo(file, writing.port)).stderr, "");
+  await client.flushall();
   assert.equal((await importFrom(file, origin.port)).stderr, "");
-  const found = (await client.lrange("queue", 0, -1)).map(Number);
-  assert.equal(found.length, numbers.length);
-  assert.equal(
-    found.findIndex((number, i) => number !== (found[0]! + i) % numbers.length),
-    -1,
-  );
-
-  Object.assign(limits, { listingBytesMax: 250_000 });
-  assert.match(
-    (await exportWhileTurning()).stderr,
-    /^kvorum: queue cannot be exported: .* changed while it was read/,
-  );
-  assert.equal((await exportTo(file, origin.port, "--force")).stderr, "");
-  assert.equal((await importFrom(file, origin.port, "--verify")).stdout, "1 keys are the same\n");
+  assert.equal(new Set(await client.mget(keys)).size, 1);
 });

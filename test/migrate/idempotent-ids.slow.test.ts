@@ -73,7 +73,7 @@ test("idempotent IDs are split into parts, and only a stream that needs it uses 
     const [destination, versions] = [storeWith(), [] as number[]];
     const ask: SendCommand = (words) => {
       const payload = words.findLast(Buffer.isBuffer)!;
-      if (payload !== key) versions.push(payload.readUInt16LE(payload.length - 10));
+      if (/^X?RESTORE$/.test(String(words[0]))) versions.push(payload.readUInt16LE(payload.length - 10));
       return destination(words);
     };
     assert.equal(await copy(source, ask), "");
@@ -115,7 +115,8 @@ test("a stream with idempotent IDs or their settings is copied whole instead of 
 test("an export for Valkey reports the streams whose idempotent IDs it omits", async (t) => {
   await using server = await LiveServer.start();
   const addresses = [{ host: "127.0.0.1", port: server.port }];
-  const cluster = new ClusterKeys({ addresses, username: undefined, password: undefined, db: 0 });
+  const target = { addresses, username: undefined, password: undefined, db: 0 };
+  const cluster = new ClusterKeys(target);
   t.after(() => cluster.close());
   for (const line of [named, "XADD other * f v"]) await cluster.ask(0, line.split(" "));
   for (const [kind, omitted] of [
@@ -123,6 +124,7 @@ test("an export for Valkey reports the streams whose idempotent IDs it omits", a
     ["valkey", ["the idempotent IDs (XADD IDMP) of 1 key"]],
   ] as const) {
     const file = await new SimDisk().open("/dump.rdb", { mode: "create" });
-    assert.deepEqual((await writeRdb(cluster, file, kind, () => {})).omitted, omitted);
+    const parts = { cluster, target, server: kind, signal: t.signal, onProgress() {} };
+    assert.deepEqual((await writeRdb(parts, file)).omitted, omitted);
   }
 });

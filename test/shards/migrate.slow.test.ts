@@ -120,7 +120,7 @@ test("files and other clusters are imported with the TTLs and leases of all shar
   await other.kill("n1.1");
   await (await other.startNode("n1.1", { redirect: "moved" })).ready;
   assert.match(
-    (await runAt(other, "n1", "export", file, "--force")).stderr,
+    (await runAt(other, "n1.1", "export", file, "--force")).stderr,
     /differ in the setting redirect/,
   );
 });

@@ -1,8 +1,10 @@
+import { KvorumError } from "../../base/errors.ts";
 import { refuseExisting, writeNewFile } from "../../log/new-file.ts";
 import { ClusterKeys } from "../../migrate/cluster-keys.ts";
+import type { ServerKind } from "../../migrate/files/export-sink.ts";
 import { FileCheck } from "../../migrate/files/file-sinks.ts";
 import { readRdb } from "../../migrate/files/read-rdb.ts";
-import { type Exported, type ServerKind, writeRdb } from "../../migrate/files/write-rdb.ts";
+import { type Exported, writeRdb } from "../../migrate/files/write-rdb.ts";
 import { systemDisk } from "../../platform/disk/disk-system.ts";
 import { visible } from "../../remote/escape.ts";
 import type { Target } from "../../remote/target.ts";
@@ -26,7 +28,12 @@ export async function runExport(
 ): Promise<void> {
   if (!isForced) await refuseExisting(systemDisk, file);
   const cluster = new ClusterKeys(target);
-  const interruption = new Interruption(() => cluster.destroy("interrupted: no file was created"));
+  const abort = new AbortController();
+  const interruption = new Interruption(() => {
+    const reason = "interrupted: no file was created";
+    cluster.destroy(reason);
+    abort.abort(new KvorumError("ERR", reason));
+  });
   const bar = await progressBar("exporting");
   let exported: Exported | undefined;
   try {
@@ -35,7 +42,10 @@ export async function runExport(
       file,
       isForced,
       fill: async (out) => {
-        exported = await writeRdb(cluster, out, server, bar.update);
+        exported = await writeRdb(
+          { cluster, target, server, signal: abort.signal, onProgress: bar.update },
+          out,
+        );
       },
       check: async (partial) => {
         await readRdb(partial, new FileCheck(), async () => interruption.check());

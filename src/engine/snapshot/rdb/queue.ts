@@ -1,5 +1,6 @@
 import { Fifo } from "../../../base/fifo.ts";
 import { limits } from "../../../base/limits.ts";
+import { isStagingName } from "../../../protocol/staging-name.ts";
 import type { RdbVersion } from "../../../rdb/version.ts";
 import { RdbBodyWriter } from "../../../rdb/write-body.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
@@ -47,15 +48,16 @@ export class RdbQueue {
   }
 
   /**
-   * Adds a key unless it has expired. `isReplaced` says that a write is about to change it. Returns true if
-   * its buffer is read in place.
+   * Adds a key unless it has expired or is a staging key. `isReplaced` says that a write is about to change it.
+   * Returns true if its buffer is read in place.
    */
   add(db: number, keyspace: Keyspace, handle: number, isReplaced: boolean): boolean {
     const { arena } = keyspace;
     const expiresMs = this.#times.of(db, arena, handle);
     if (expiresMs !== 0 && expiresMs <= this.#times.nowMs) return false;
-    const value = valueTypeOf(arena, handle).openRdb(keyspace, handle, this.#times.wallAheadMs);
     readKeyOf(arena, handle, key);
+    if (isStagingName(key.bytes, key.from, key.to)) return false;
+    const value = valueTypeOf(arena, handle).openRdb(keyspace, handle, this.#times.wallAheadMs);
     const borrowed = arena.isLarge(handle) ? bytesOf(arena, handle) : undefined;
     if (borrowed !== undefined || isTree(arena, handle)) {
       const bytes = borrowed !== undefined && isReplaced ? borrowed.length : cursorBytes + key.length;

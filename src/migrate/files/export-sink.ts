@@ -1,0 +1,138 @@
+import { KvorumError } from "../../base/errors.ts";
+import type { BloomFilter } from "../../rdb/bloom/filter.ts";
+import type { FileSink, KeyMetadata } from "../../rdb/file.ts";
+import type { StreamSink, StreamState, ValueKind } from "../../rdb/value.ts";
+import { redis7Version, valkeyVersion } from "../../rdb/version.ts";
+import { RdbWriter } from "../../rdb/write-file.ts";
+import type { ValueWriter } from "../../rdb/write-value.ts";
+
+/** The server that will load an exported file. The two have different encodings for hash field TTLs. */
+export type ServerKind = "redis" | "valkey";
+
+/** Merges the RDB files of shards into one, in the encodings of the server that will load it. */
+export class ExportSink implements FileSink {
+  keys = 0;
+  /** The databases that have keys. */
+  readonly databases: Set<number> = new Set();
+  hasDocuments = false;
+  hasFilters = false;
+  /** Whether stream entries released by XNACK were assigned to a consumer, because Valkey lacks XNACK. */
+  hasAssignedReleased = false;
+  /** The number of streams whose idempotent IDs are omitted, because the file is for Valkey. */
+  streamsWithoutIds = 0;
+  readonly #server: ServerKind;
+  readonly #hasFieldTtls: boolean;
+  readonly #auxFields: Readonly<Record<string, string>>;
+  /** Every shard has the function libraries, so they are taken only from the first file. */
+  readonly #libraries: Buffer[] = [];
+  #writer: RdbWriter | undefined;
+  #value!: ValueWriter;
+  /** The name of the current key, if the file is for Valkey. */
+  #name: Buffer = Buffer.alloc(0);
+
+  constructor(server: ServerKind, hasFieldTtls: boolean, auxFields: Readonly<Record<string, string>>) {
+    this.#server = server;
+    this.#hasFieldTtls = hasFieldTtls;
+    this.#auxFields = auxFields;
+  }
+
+  /** The oldest RDB version that can hold the data. */
+  get version(): 9 | 10 | typeof redis7Version | typeof valkeyVersion {
+    if (this.#hasFieldTtls) return this.#server === "valkey" ? valkeyVersion : redis7Version;
+    return this.#libraries.length > 0 ? 10 : 9;
+  }
+
+  /** Returns the output, and begins it with the libraries that have arrived. Later ones are ignored. */
+  open(): RdbWriter {
+    if (this.#writer !== undefined) return this.#writer;
+    this.#writer = new RdbWriter(this.version, this.#auxFields);
+    for (const code of this.#libraries) this.#writer.library(code);
+    return this.#writer;
+  }
+
+  library(bytes: Buffer, from: number, to: number): void {
+    if (this.#writer === undefined) this.#libraries.push(Buffer.from(bytes.subarray(from, to)));
+  }
+
+  key({ db, deadline }: Readonly<KeyMetadata>, bytes: Buffer, from: number, to: number): void {
+    this.keys++;
+    this.databases.add(db);
+    if (this.#server === "valkey") this.#name = Buffer.from(bytes.subarray(from, to));
+    this.#value = this.open().key(db, deadline, bytes, from, to);
+  }
+
+  begin(kind: ValueKind, count: number, hasDeadlines: boolean): void {
+    if (hasDeadlines && !this.#hasFieldTtls)
+      throw new KvorumError("ERR", "a new hash field TTL needs a later RDB version: run the command again");
+    this.#value.begin(kind, count, hasDeadlines);
+  }
+
+  item(bytes: Buffer, from: number, to: number): void {
+    this.#value.item(bytes, from, to);
+  }
+
+  field(bytes: Buffer, from: number, to: number): void {
+    this.#value.field(bytes, from, to);
+  }
+
+  value(bytes: Buffer, from: number, to: number, deadline: number): void {
+    this.#value.value(bytes, from, to, deadline);
+  }
+
+  member(bytes: Buffer, from: number, to: number, score: number): void {
+    this.#value.member(bytes, from, to, score);
+  }
+
+  end(): void {
+    this.#value.end();
+  }
+
+  stream(): StreamSink {
+    const stream = this.#value.stream();
+    if (this.#server === "redis") return stream;
+    return { entry: (entry) => stream.entry(entry), end: (state) => stream.end(this.#forValkey(state)) };
+  }
+
+  document(text: Buffer, from: number, to: number): void {
+    this.hasDocuments = true;
+    this.#value.document(text, from, to);
+  }
+
+  filter(filter: BloomFilter): void {
+    if (this.#server === "valkey")
+      throw new KvorumError(
+        "ERR",
+        `${String(this.#name)} is a Bloom filter, which Valkey cannot load: delete it, or export for Redis`,
+      );
+    this.hasFilters = true;
+    this.#value.filter(filter);
+  }
+
+  unknown(what: string): void {
+    this.#value.unknown(what);
+  }
+
+  aux(): void {}
+  skipped(): void {}
+
+  /**
+   * Removes the idempotent IDs, and assigns the pending entries that XNACK has released to a consumer with an empty name.
+   * Their delivery time of 0 lets other consumers claim them.
+   */
+  #forValkey(state: StreamState): StreamState {
+    if (state.idempotency?.ids.length) this.streamsWithoutIds++;
+    const groups = state.groups.map((group) => {
+      if (group.released.length === 0) return group;
+      this.hasAssignedReleased = true;
+      const unnamed = group.consumers.find(({ name }) => name.length === 0);
+      const pending = group.released.concat(unnamed?.pending ?? []).sort((a, b) => a.id.compare(b.id));
+      const owner = { name: Buffer.alloc(0), seenAt: 0, activeAt: -1, ...unnamed, pending };
+      return {
+        ...group,
+        released: [],
+        consumers: [owner, ...group.consumers.filter((each) => each !== unnamed)],
+      };
+    });
+    return { ...state, groups, idempotency: undefined };
+  }
+}
