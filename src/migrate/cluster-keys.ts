@@ -63,7 +63,10 @@ export class ClusterKeys {
       fatalErrors.test(reply.message) &&
       !optionalCommands.has(String(words[0]))
     )
-      throw new KvorumError("ERR", `${this.name} refuses ${words[0]}: ${reply.message}`);
+      throw new KvorumError(
+        "ERR",
+        `${this.name} refuses ${words[0]}: ${reply.message}${adviceOf(words, reply)}`,
+      );
     return reply;
   }
 
@@ -197,6 +200,12 @@ export class ClusterKeys {
     client.catch(() => this.#clients.delete(db));
     return client;
   }
+}
+
+/** Returns the advice for a refused command, or "". Only `StagingKey` sends EVAL. */
+function adviceOf([name]: readonly RequestArgument[], { code }: ReplyError): string {
+  if (name !== "EVAL" || code !== "NOPERM") return "";
+  return "; a large value is built in a staging key: allow +eval +@keyspace, and the names KEY:kvorum-import:*";
 }
 
 /** Commands that the client does not retry because they address one node. Here, any member may answer them. */

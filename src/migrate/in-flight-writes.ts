@@ -16,7 +16,7 @@ export class InFlightWrites {
   /** The callbacks of callers waiting for a write to finish. */
   readonly #waiting: (() => void)[] = [];
 
-  add(bytes: number, write: Promise<void>): void {
+  add(bytes: number, write: Promise<unknown>): void {
     this.#writes++;
     this.#bytes += bytes;
     const isOver = (): void => {

@@ -1,6 +1,7 @@
 import { KvorumError } from "../base/errors.ts";
 import { chunkNodeBytes } from "../engine/structures/strings/string-reader.ts";
 import { ReplyError } from "../protocol/reply.ts";
+import { isStagingName } from "../protocol/staging-name.ts";
 import { visible } from "../remote/escape.ts";
 import type { SendCommand } from "./cluster-keys.ts";
 
@@ -17,14 +18,15 @@ export const valueBytesMax = 1_048_576; // 1 MiB
 /** The assumed size of a value if the server does not support MEMORY USAGE. */
 const unknownBytes = 16_384; // 16 KiB
 
-/** Yields the keys of a database, one SCAN page at a time. */
+/** Yields the keys of a database, one SCAN page at a time, without the staging keys of imports. */
 export async function* pagesOf(ask: SendCommand): AsyncGenerator<readonly Buffer[], void, undefined> {
   let cursor = "0";
   do {
     const reply = await ask(["SCAN", cursor, "COUNT", scanCount]);
     if (reply instanceof ReplyError)
       throw new KvorumError("ERR", `SCAN was refused: ${visible(reply.message)}`);
-    const [next, keys] = reply as unknown as [Buffer, Buffer[]];
+    const [next, names] = reply as unknown as [Buffer, Buffer[]];
+    const keys = names.filter((name) => !isStagingName(name, 0, name.length));
     if (keys.length > 0) yield keys;
     cursor = String(next);
   } while (cursor !== "0");

@@ -1,6 +1,6 @@
 import { KvorumError } from "../base/errors.ts";
 import { limits } from "../base/limits.ts";
-import { ReplyError } from "../protocol/reply.ts";
+import { type Reply, ReplyError } from "../protocol/reply.ts";
 import type { BloomFilter } from "../rdb/bloom/filter.ts";
 import { totalOf } from "../rdb/bloom/header.ts";
 import { encodeDump } from "../rdb/dump.ts";
@@ -14,6 +14,7 @@ import { chunksOf, missingFilterSupport } from "./filters.ts";
 import type { InFlightWrites } from "./in-flight-writes.ts";
 import type { ImportReport } from "./report.ts";
 import { hasRoundedNumber, roundedNumber } from "./rounding.ts";
+import { StagingKey } from "./staging-key.ts";
 import { type SendPart, StreamParts, wholeStream } from "./stream-parts.ts";
 import { hasLostIds } from "./stream-state.ts";
 
@@ -32,10 +33,11 @@ const partElementsMax = 5_000;
 export const partBytesMax = 262_144; // 256 KiB
 /** The estimated memory overhead of one buffered element: its Buffer and its slot in a command. */
 const bytesPerText = 200;
+const noProblem = Promise.resolve("");
 
 /**
- * Writes values that arrive element by element. A small value replaces the key's old value atomically. A
- * large collection is written in sequential parts, so that it never has to fit in memory.
+ * Writes values that arrive element by element. Each replaces the key's old value atomically. A large
+ * one is built in a staging key in sequential parts, so that a collection never has to fit in memory.
  */
 export class KeyWriter implements ValueSink {
   readonly #inFlight: InFlightWrites;
@@ -48,8 +50,10 @@ export class KeyWriter implements ValueSink {
   /** The scores of a sorted set, or the field expiry times of a hash. */
   #numbers: number[] = [];
   #bytes = 0;
-  /** The chain of writes for a large collection. Resolves with the first error message, or with "". */
-  #parts: Promise<string> | undefined;
+  /** The key in which a large value is being built. */
+  #staging: StagingKey | undefined;
+  /** The chain of writes for the current value. Resolves with the first error message, or with "". */
+  #writes: Promise<string> = noProblem;
 
   /**
    * Writes are tracked in `inFlight`. The caller must wait for capacity there before passing in much more
@@ -64,7 +68,8 @@ export class KeyWriter implements ValueSink {
   /** Sets the key that the next value is written to. */
   setDestination(to: Destination): void {
     this.#to = to;
-    this.#parts = undefined;
+    this.#staging = undefined;
+    this.#writes = noProblem;
     this.#clear();
   }
 
@@ -100,80 +105,64 @@ export class KeyWriter implements ValueSink {
   }
 
   end(): void {
-    const { done } = this.#to;
-    if (this.#parts === undefined) {
-      const words = this.#kind === "string" ? this.#set() : this.#restore(this.#payload());
-      // A collection that is read in pages may have been emptied before the first page was read.
-      const isEmpty = this.#texts.length === 0;
-      this.#inFlight.add(this.#memory, this.#send(isEmpty ? [] : [words]).then(done));
-      return;
-    }
-    this.#sendPart();
-    const { key, deadline } = this.#to;
-    if (deadline !== 0) this.#then([["PEXPIREAT", key, deadline]]);
-    this.#inFlight.add(0, this.#parts.then(done));
+    if (this.#staging !== undefined) this.#sendPart();
+    // A collection that is read in pages may have been emptied before the first page was read.
+    else if (this.#texts.length > 0)
+      this.#write(this.#kind === "string" ? this.#set() : this.#restore(this.#payload()));
+    this.#finish();
   }
 
   stream(): StreamSink {
-    const { ask, key, deadline, done } = this.#to;
+    const { ask, key } = this.#to;
     const send: SendPart = (payload, isLast, state) => {
-      const isFirst = this.#parts === undefined;
-      // Set the TTL only with the last part. A key that expired between two parts would be reported as a
-      // failure.
-      const ttlArguments = isLast && deadline !== 0 ? [deadline, payload, "ABSTTL"] : [0, payload];
       this.#bytes = payload.length;
-      this.#then([isFirst ? ["RESTORE", key, ...ttlArguments, "REPLACE"] : ["XRESTORE", key, payload]]);
-      this.#clear();
+      if (this.#staging !== undefined) this.#append([["XRESTORE", this.#staging.name, payload]]);
+      else if (isLast) this.#write(this.#restore(payload));
+      else this.#stage((staging) => staging.restore(payload));
       if (!isLast) return;
-      if (!isFirst && deadline !== 0) this.#then([["PEXPIREAT", key, deadline]]);
-      const finish = async (problem: string): Promise<void> => {
+      this.#finish(async (problem) => {
         if (problem === "" && (await hasLostIds(state, ask, key))) {
           const isWithheld = this.#rdbVersion === undefined && !state.lacksIdempotentIds;
           const reason = isWithheld ? ", which need a newer release: end the hold or finish the upgrade" : "";
           this.#report.skip(`the idempotent IDs (XADD IDMP) of the stream ${quoted(key)}${reason}`);
         }
-        done(problem);
-      };
-      this.#inFlight.add(0, this.#parts!.then(finish));
+        return problem;
+      });
     };
     return this.#rdbVersion === undefined ? new StreamParts(send) : wholeStream(this.#rdbVersion, send);
   }
 
   /** Unlike JSON.SET, RESTORE replaces a value of any type and sets the TTL in the same step. */
   document(text: Buffer, from: number, to: number): void {
-    const { ask, key, done } = this.#to;
+    const { ask, key } = this.#to;
     const payload = encodeDump(9, (value) => value.document(text, from, to));
     const change = hasRoundedNumber(text.subarray(from, to)) ? roundedNumber : "";
-    const write = this.#send([this.#restore(payload)]).then((problem) =>
-      problem === "" ? change : documentProblem(ask, key, problem),
-    );
-    this.#inFlight.add(payload.length, write.then(done));
+    this.#bytes = payload.length;
+    this.#write(this.#restore(payload));
+    this.#finish((problem) => (problem === "" ? change : documentProblem(ask, key, problem)));
   }
 
   filter(filter: BloomFilter): void {
-    const { ask, key, deadline, done } = this.#to;
     const bytes = totalOf(filter.layers, "bytes");
-    const commands: Words[] = [];
-    if (bytes <= partBytesMax) commands.push(this.#restore(encodeDump(9, (value) => value.filter(filter))));
+    this.#writes = missingFilterSupport(this.#to.ask, this.#to.key);
+    this.#bytes = bytes;
+    if (bytes <= partBytesMax) this.#write(this.#restore(encodeDump(9, (value) => value.filter(filter))));
     else {
-      commands.push(["DEL", key]);
-      for (const chunk of chunksOf(filter, partBytesMax)) commands.push(["BF.LOADCHUNK", key, ...chunk]);
-      if (deadline !== 0) commands.push(["PEXPIREAT", key, deadline]);
+      const [header, ...chunks] = chunksOf(filter, partBytesMax);
+      const { name } = this.#stage((staging) => staging.create(["BF.LOADCHUNK", staging.name, ...header!]));
+      this.#append(chunks.map((chunk) => ["BF.LOADCHUNK", name, ...chunk]));
     }
-    const to = this.#to;
-    const write = async (): Promise<string> => {
-      const obstacle = await missingFilterSupport(ask, key);
-      if (obstacle !== "") return obstacle;
-      const problem = await this.#send(commands, to);
-      // A filter that lacks a chunk would deny having items that were added to it.
-      if (problem !== "" && commands.length > 1) await ask(["DEL", key]);
-      return problem;
-    };
-    this.#inFlight.add(bytes, write().then(done));
+    this.#finish();
   }
 
   unknown(what: string): void {
-    this.#to.done(cannotHold(what));
+    this.abort(cannotHold(what));
+  }
+
+  /** Ends a value that cannot be read completely, and leaves its key unchanged. */
+  abort(problem: string): void {
+    this.#writes = this.#writes.then(() => problem);
+    this.#finish();
   }
 
   /** The estimated memory used by the buffered elements, in bytes. */
@@ -198,49 +187,73 @@ export class KeyWriter implements ValueSink {
   }
 
   #sendPart(): void {
-    if (this.#parts === undefined) this.#then([["DEL", this.#to.key]]);
-    if (this.#texts.length > 0) this.#then(additionsOf(this.#kind, this.#to.key, this.#texts, this.#numbers));
-    this.#clear();
+    const kind = this.#kind;
+    if (kind === "string" || this.#texts.length === 0) return;
+    const { name } = this.#staging ?? this.#stage((staging) => staging.createCollection(kind));
+    this.#append(additionsOf(kind, name, this.#texts, this.#numbers));
   }
 
   /** Writes a string that is too long for SET. The last byte comes first, so that parts of zero bytes can be skipped. */
   #sendRanges(text: Buffer): void {
-    const { key } = this.#to;
     const zeros = Buffer.alloc(partBytesMax);
-    const commands: Words[] = [
-      ["DEL", key],
-      ["SETRANGE", key, text.length - 1, zeros.subarray(0, 1)],
-    ];
+    const { name } = this.#stage((staging) => staging.create(["SET", staging.name, ""]));
+    const commands: Words[] = [["SETRANGE", name, text.length - 1, zeros.subarray(0, 1)]];
     for (let at = 0; at < text.length; at += partBytesMax) {
       const part = text.subarray(at, at + partBytesMax);
       if (part.equals(zeros)) continue;
-      commands.push(["SETRANGE", key, at, Buffer.from(part)]);
+      commands.push(["SETRANGE", name, at, Buffer.from(part)]);
       this.#bytes += part.length;
     }
-    this.#then(commands);
+    this.#append(commands);
+  }
+
+  /** Queues the command that writes a whole value. */
+  #write(words: Words): void {
+    const { ask } = this.#to;
+    this.#queue([() => ask(words)]);
+  }
+
+  /** Queues the creation of the staging key. */
+  #stage(create: (staging: StagingKey) => Promise<Reply>): StagingKey {
+    const staging = new StagingKey(this.#to.ask, this.#to.key);
+    this.#staging = staging;
+    this.#queue([() => create(staging)]);
+    this.#inFlight.add(0, this.#writes);
+    return staging;
+  }
+
+  /** Queues commands for the staging key. */
+  #append(commands: readonly Words[]): void {
+    const staging = this.#staging!;
+    this.#queue(commands.map((words) => () => staging.send(words)));
+    this.#inFlight.add(this.#memory, this.#writes);
     this.#clear();
   }
 
-  /** Queues commands to be sent after all previous parts have been written. */
-  #then(commands: readonly Words[]): void {
-    const send = this.#send;
-    const to = this.#to;
-    const before = this.#parts ?? Promise.resolve("");
-    this.#parts = before.then((problem) => (problem === "" ? send(commands, to) : problem));
-    this.#inFlight.add(
-      this.#memory,
-      this.#parts.then(() => {}),
-    );
+  /** Runs `steps` one after another, unless an earlier write of the value fails. */
+  #queue(steps: readonly (() => Promise<Reply>)[]): void {
+    this.#writes = this.#writes.then(async (problem) => {
+      if (problem !== "") return problem;
+      for (const step of steps) {
+        const reply = await step();
+        if (reply instanceof ReplyError) return reply.message;
+      }
+      return "";
+    });
   }
 
-  /** Sends commands sequentially. Resolves with the first error message, or with "". */
-  #send = async (commands: readonly Words[], { ask }: Destination = this.#to): Promise<string> => {
-    for (const words of commands) {
-      const reply = await ask(words);
-      if (reply instanceof ReplyError) return reply.message;
+  /** Commits or discards the staging key, and reports the result, which `explain` may change. */
+  #finish(explain: (problem: string) => string | Promise<string> = (problem) => problem): void {
+    const [staging, { deadline, done }] = [this.#staging, this.#to];
+    if (staging !== undefined) {
+      this.#queue([() => staging.commit(deadline)]);
+      this.#writes = this.#writes.then(async (problem) => {
+        if (problem !== "") await staging.discard();
+        return problem;
+      });
     }
-    return "";
-  };
+    this.#inFlight.add(this.#memory, this.#writes.then(explain).then(done));
+  }
 
   #set(): Words {
     const { key, deadline } = this.#to;

@@ -39,7 +39,7 @@ for (const [kind, [creation, ...changes]] of Object.entries(scripts))
     const destination: SendCommand = async (words) => {
       if (/^(?:HSET|[SZ]ADD|[LR]PUSH)$/.test(String(words[0]))) {
         assert.doesNotMatch(words.join(), /kept/);
-        if (expiresAtWrite) await store.call("PEXPIRE k 0", 1);
+        if (expiresAtWrite) await store.nodes.link(1).ask(["PEXPIRE", words[1]!, 0]);
       }
       return store.nodes.link(1).ask(words);
     };
@@ -59,7 +59,7 @@ for (const [kind, [creation, ...changes]] of Object.entries(scripts))
     }
     expiresAtWrite = true;
     await store.call(kind === "list" ? "RPUSH k last" : creation!);
-    assert.equal(await patch(), undefined, "a key that expires meanwhile is copied whole");
+    assert.equal(await patch(), undefined, "a key whose staging key is lost is copied whole");
     await store.call("SET k text");
     assert.equal(await patch(), undefined, "a key of another type is copied whole");
   });

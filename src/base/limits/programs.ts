@@ -187,6 +187,11 @@ export const programLimits = {
    * short elements fit within the limit.
    */
   followedElementsBytesMax: 134_217_728, // 128 MiB
+  /**
+   * The TTL of the key in which an import builds a large value. Each write renews it. It exceeds the timeouts of a read from
+   * the source and of a write together.
+   */
+  stagingKeyTtlMs: 300_000,
   /** How long `kvorum import --follow` tries to reconnect. It allows for a failover or a restart. */
   followRetryMsMax: 60_000,
   /** Maximum number of lines in the interactive shell's history. */

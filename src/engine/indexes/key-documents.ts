@@ -1,4 +1,5 @@
 import { documentHeadBytes } from "../../json/document.ts";
+import { isStagingName } from "../../protocol/staging-name.ts";
 import type { Document, HashDocument } from "../../search/document.ts";
 import type { Schema } from "../../search/schema.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
@@ -19,6 +20,12 @@ export function isCovered(keyspace: Keyspace, handle: number, schema: Schema): b
   if (!hasKeyType(keyspace, handle, schema)) return false;
   readKeyOf(keyspace.arena, handle, key);
   return schema.prefixes.some(isPrefixOfKey);
+}
+
+/** Whether an index must contain a record. It omits staging keys, whose values are incomplete. */
+export function isIndexed(keyspace: Keyspace, handle: number, schema: Schema): boolean {
+  if (!isCovered(keyspace, handle, schema) || !keyspace.isLive(handle)) return false;
+  return !isStagingName(key.bytes, key.from, key.to);
 }
 
 function isPrefixOfKey(prefix: string): boolean {

@@ -1,5 +1,6 @@
 import { limits } from "../../base/limits.ts";
 import { Meter } from "../../json/meter.ts";
+import { isStagingName } from "../../protocol/staging-name.ts";
 import { type Analysis, analyze } from "../../search/analysis.ts";
 import { SearchError } from "../../search/errors.ts";
 import { type IndexReader, spaces } from "../../search/evaluation/reader.ts";
@@ -17,7 +18,7 @@ import { Content } from "./content.ts";
 import { ContentReader } from "./content-reader.ts";
 import type { Version } from "./documents.ts";
 import type { IndexPages } from "./index-pages.ts";
-import { hasKeyType, isCovered, openDocument } from "./key-documents.ts";
+import { hasKeyType, isIndexed, openDocument } from "./key-documents.ts";
 import { KeyQueue } from "./key-queue.ts";
 import type { Memory } from "./named-records.ts";
 
@@ -107,7 +108,8 @@ export class SearchIndex {
     for (this.#steps = 0; this.marks.count > 0 && this.#steps < steps; this.#steps += stepsPerKey) {
       const { bytes, from, to } = this.marks.shift(key);
       const handle = keyspace.peek(bytes, from, to);
-      const isDocument = handle !== 0 && hasKeyType(keyspace, handle, this.schema);
+      const isDocument =
+        handle !== 0 && hasKeyType(keyspace, handle, this.schema) && !isStagingName(bytes, from, to);
       const isAhead = isDocument && !this.isBuilt && keyspace.hashOf(handle) >= this.cursor;
       this.#refresh(isDocument && !isAhead ? handle : 0, mayGrow);
     }
@@ -120,7 +122,7 @@ export class SearchIndex {
     let lastHash = -1;
     const visit = (handle: number): void => {
       this.#steps += stepsPerKey;
-      if (!isCovered(keyspace, handle, this.schema) || !keyspace.isLive(handle)) return;
+      if (!isIndexed(keyspace, handle, this.schema)) return;
       readKeyOf(keyspace.arena, handle, key);
       // After a large document, the next slice has to check the memory first. Keys with one hash stay together.
       const hash = keyspace.hashOf(handle);

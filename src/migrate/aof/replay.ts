@@ -134,7 +134,7 @@ export class Replay {
     try {
       decodeDump(payload!, 0, payload!.length, writer);
     } catch (error) {
-      problem = problemOf(error);
+      writer.abort(problemOf(error));
     }
     await inFlight.end();
     if (problem !== "") return new ReplyError(problem);

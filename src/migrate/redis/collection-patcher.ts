@@ -9,6 +9,7 @@ import { valid } from "../pages.ts";
 import { readValue, tooLarge } from "../read-value.ts";
 import { patchList } from "./list-patch.ts";
 import { Sequence } from "./sequence.ts";
+import { StagedEdit } from "./staged-edit.ts";
 import { patchStream } from "./stream-patch.ts";
 
 const removals = { hash: "HDEL", set: "SREM", zset: "ZREM" } as const;
@@ -45,7 +46,7 @@ interface Patch {
   readonly destination: SendCommand;
 }
 
-/** Updates large collections by writing only the elements that differ. */
+/** Updates large collections by writing only the elements that differ. The changes to a key appear at once. */
 export class CollectionPatcher {
   /** The elements that the destination has, by key, least recently used first. This saves reading them again. */
   readonly #cache = new Map<string, CachedElements>();
@@ -103,13 +104,18 @@ export class CollectionPatcher {
     const isSequence = kind === "list" || kind === "stream";
     if (!isSequence && !Object.hasOwn(removals, kind)) return undefined;
     const oldDeadline = Math.max(-1, Number(await destination(["PEXPIRETIME", key])));
-    const differences = isSequence
-      ? await this.#patchSequence(patch, kind, elements)
-      : await this.#patchElements(patch, kind as Kind, elements);
-    // If the key has expired meanwhile, it lacks the unchanged elements.
-    if (differences === undefined || (await destination(["PEXPIRETIME", key])) !== oldDeadline)
-      return undefined;
-    if (deadline === oldDeadline) return differences === 0 ? "same" : "copied";
+    const edit = new StagedEdit(destination, key);
+    try {
+      const differences = isSequence
+        ? await this.#patchSequence({ ...patch, destination: edit.ask }, kind, elements)
+        : await this.#patchElements(patch, edit, kind as Kind, elements);
+      if (differences === undefined) return undefined;
+      if (await edit.commit(Math.max(0, deadline))) return "copied";
+    } finally {
+      await edit.close();
+    }
+    if ((await destination(["PEXPIRETIME", key])) !== oldDeadline) return undefined;
+    if (deadline === oldDeadline) return "same";
     const reply = await destination(deadline < 0 ? ["PERSIST", key] : ["PEXPIREAT", key, deadline]);
     return reply === 1 ? "copied" : undefined;
   }
@@ -142,7 +148,12 @@ export class CollectionPatcher {
     return sequence;
   }
 
-  async #patchElements(patch: Patch, kind: Kind, elements: CachedElements): Promise<number | undefined> {
+  async #patchElements(
+    patch: Patch,
+    edit: StagedEdit,
+    kind: Kind,
+    elements: CachedElements,
+  ): Promise<number | undefined> {
     const { key, source, destination } = patch;
     const fitsDump = await canDump(source, key);
     const oldKind = String(await destination(["TYPE", key]));
@@ -157,7 +168,8 @@ export class CollectionPatcher {
         sinkOf(kind, (name, value, number) => this.#set(elements, name, { value, number, read: 0 })),
       );
     const dump = isCached && fitsDump ? await source(["DUMP", key]) : tooLarge;
-    return this.#writeDifferences(patch, kind, dump, elements);
+    if (oldKind === "none") await edit.startEmpty(kind);
+    return this.#writeDifferences({ ...patch, destination: edit.ask }, kind, dump, elements);
   }
 
   /** Makes `elements` and the destination equal to the source. Resolves with the number of differences. */

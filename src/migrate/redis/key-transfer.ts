@@ -297,7 +297,7 @@ export class KeyTransfer {
       const payload = isTooLarge(dump) ? await dumpIfIdempotent(source, key) : undefined;
       await readValue(payload ?? dump, source, key, writer, () => inFlight.waitForCapacity());
     } catch (error) {
-      problem = problemOf(error);
+      writer.abort(problemOf(error));
     }
     await inFlight.end();
     return problem;

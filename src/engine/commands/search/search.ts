@@ -9,7 +9,7 @@ import { parseRequest } from "../../../search/syntax/request.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { runJob } from "../../executor/long/runner.ts";
-import { isCovered } from "../../indexes/key-documents.ts";
+import { isIndexed } from "../../indexes/key-documents.ts";
 import type { SearchIndex } from "../../indexes/search-index.ts";
 import type { IndexDefinition } from "../../state/indexes/definitions.ts";
 import type { State } from "../../state/state.ts";
@@ -92,7 +92,7 @@ function info(x: Execution): void {
     const { keyspace } = own;
     if (count.cursor >= 0)
       count.cursor = keyspace.walk(count.cursor, limits.keysPerSlice, (handle) => {
-        if (isCovered(keyspace, handle, index.schema) && keyspace.isLive(handle)) count.documents++;
+        if (isIndexed(keyspace, handle, index.schema)) count.documents++;
       });
     if (count.cursor >= 0) return false;
     const statistics = { ...indexes.statisticsOf(definition), documents: count.documents };

@@ -1,0 +1,109 @@
+import { randomBytes } from "node:crypto";
+import { limits } from "../base/limits.ts";
+import { type Reply, ReplyError } from "../protocol/reply.ts";
+import type { RequestArgument } from "../protocol/request-encoder.ts";
+import { stagingNameOf } from "../protocol/staging-name.ts";
+import type { ValueKind } from "../rdb/value.ts";
+import type { SendCommand } from "./cluster-keys.ts";
+
+type Words = readonly RequestArgument[];
+
+/** Executes the command in ARGV[2..], which creates the staging key, and sets the TTL ARGV[1] in the same step. */
+const createScript = `redis.call(unpack(ARGV, 2))
+return redis.call("PEXPIRE", KEYS[1], ARGV[1])`;
+
+/**
+ * Replaces KEYS[2] with the staging key, and sets the expiry time ARGV[1]. ARGV[2..] is the command that removes the
+ * placeholder, if there is one. Returns 0 if the staging key has no TTL, which means that it was lost and perhaps created again.
+ * KEYS[2] is written last, so it is unchanged if a command is denied.
+ */
+const commitScript = `if redis.call("PTTL", KEYS[1]) < 0 then return 0 end
+if ARGV[2] then redis.call(unpack(ARGV, 2)) end
+if ARGV[1] == "0" then redis.call("PERSIST", KEYS[1]) else redis.call("PEXPIREAT", KEYS[1], ARGV[1]) end
+if redis.call("EXISTS", KEYS[1]) == 1 then redis.call("RENAME", KEYS[1], KEYS[2]) else redis.call("DEL", KEYS[2]) end
+return 1`;
+
+const lost = new ReplyError(
+  "ERR its staging key was evicted, deleted or has expired: raise maxmemory if it is reached, then repeat the import",
+);
+
+/**
+ * A temporary key in which a value is built with several commands before it replaces the real key atomically. It has a TTL
+ * from its creation on, so it disappears after an interrupted import. Methods resolve with a reply, which may be an error.
+ */
+export class StagingKey {
+  readonly name: Buffer;
+  readonly #ask: SendCommand;
+  readonly #key: Buffer;
+  #removePlaceholder: Words = [];
+  #isRenewing = false;
+
+  constructor(ask: SendCommand, key: Buffer) {
+    this.#ask = ask;
+    this.#key = key;
+    this.name = Buffer.from(stagingNameOf(key.toString("latin1"), randomBytes(8).toString("hex")), "latin1");
+  }
+
+  /** Creates the key with a short command that may also read the real key. */
+  async create(words: Words): Promise<Reply> {
+    const ttlMs = limits.stagingKeyTtlMs;
+    return orLost(await this.#ask(["EVAL", createScript, 2, this.name, this.#key, ttlMs, ...words]));
+  }
+
+  /** Creates a collection with a placeholder, which keeps it in existence even if all hash fields expire. */
+  createCollection(kind: Exclude<ValueKind, "string">): Promise<Reply> {
+    const { name } = this;
+    const placeholder = randomBytes(16);
+    const commands: Record<typeof kind, readonly [add: Words, remove: Words]> = {
+      list: [
+        ["RPUSH", name, placeholder],
+        ["LPOP", name],
+      ],
+      set: [
+        ["SADD", name, placeholder],
+        ["SREM", name, placeholder],
+      ],
+      hash: [
+        ["HSET", name, placeholder, ""],
+        ["HDEL", name, placeholder],
+      ],
+      zset: [
+        ["ZADD", name, 0, placeholder],
+        ["ZREM", name, placeholder],
+      ],
+    };
+    const [add, remove] = commands[kind];
+    this.#removePlaceholder = remove;
+    return this.create(add);
+  }
+
+  /** Creates the key from a DUMP payload. */
+  restore(payload: Buffer): Promise<Reply> {
+    return this.#ask(["RESTORE", this.name, limits.stagingKeyTtlMs, payload]);
+  }
+
+  /** Sends a command for the existing key, and renews its TTL. Concurrent commands share one renewal. */
+  async send(words: Words): Promise<Reply> {
+    if (this.#isRenewing) return this.#ask(words);
+    this.#isRenewing = true;
+    const renew = ["PEXPIRE", this.name, limits.stagingKeyTtlMs, "XX"];
+    const [reply, renewal] = await Promise.all([this.#ask(words), this.#ask(renew)]);
+    this.#isRenewing = false;
+    return renewal === 1 ? reply : orLost(renewal);
+  }
+
+  /** Replaces the real key. `deadline` is its expiry time in Unix milliseconds, or 0 for no TTL. */
+  async commit(deadline: number): Promise<Reply> {
+    const keys = [this.name, this.#key];
+    return orLost(await this.#ask(["EVAL", commitScript, 2, ...keys, deadline, ...this.#removePlaceholder]));
+  }
+
+  /** Deletes the key. If that fails, it is left to expire. */
+  async discard(): Promise<void> {
+    await this.#ask(["DEL", this.name]).catch(() => {});
+  }
+}
+
+function orLost(reply: Reply): Reply {
+  return reply === 0 ? lost : reply;
+}
