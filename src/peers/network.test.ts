@@ -4,6 +4,7 @@ import net from "node:net";
 import { type TestContext, test } from "node:test";
 import { until } from "../../test/support/until.ts";
 import type { Address } from "../base/address.ts";
+import { KvorumError } from "../base/errors.ts";
 import { limits } from "../base/limits.ts";
 import { type Clock, systemClock } from "../platform/clock.ts";
 import { silentLogger } from "../platform/logger.ts";
@@ -16,7 +17,7 @@ import { Incoming } from "./incoming.ts";
 import { PeerLane } from "./lane.ts";
 import { encodeMemberMetadata } from "./member-metadata.ts";
 import type { Forward, PeerMessage } from "./message.ts";
-import { PeerNetwork } from "./network.ts";
+import { type Guard, PeerNetwork } from "./network.ts";
 import { idleMsMax, stalledMs } from "./request-pool.ts";
 import { ClusterSecrets } from "./secrets.ts";
 
@@ -140,6 +141,26 @@ test("pooled requests share a connection until it stalls, is idle or is closed",
   two.network.reconnect("the secret has changed");
   await assert.rejects(lost, /closed the connection|ECONNRESET/);
   assert.equal(await ask("a"), "a");
+});
+
+test("a pooled connection from before a node had the cluster key does not stay unauthenticated", async () => {
+  let key: string | undefined;
+  const guard = {
+    trusts: async () => false,
+    admit: () => Promise.reject(new KvorumError("NOAUTH", "it requires authentication")),
+  };
+  await using member = await Peer.start("n1", { secret: "", key: () => "key" });
+  await using joiner = await Peer.start("n2", { secret: "", key: () => key, guard });
+  joiner.network.answer(async () => ({}));
+  const ask = () => member.network.requests.ask({ host: "127.0.0.1", port: joiner.port }, { type: "who" });
+  await assert.rejects(ask(), /requires authentication/);
+  key = "key";
+  await until(() =>
+    ask().then(
+      ({ isProven }) => isProven === true,
+      () => false,
+    ),
+  );
 });
 
 test("small messages queued for the network arrive unchanged", async () => {
@@ -408,6 +429,8 @@ test("a replayed greeting does not authenticate", async () => {
 const incarnation = "0".repeat(16);
 
 interface PeerOptions {
+  readonly key?: () => string | undefined;
+  readonly guard?: Guard;
   readonly clock?: Clock;
   readonly id?: string;
   readonly cluster?: string;
@@ -439,7 +462,16 @@ class Peer {
   };
 
   private constructor(id: string, options: PeerOptions) {
-    const { hints: _, advertised, secret = "secret", previousSecret, clock = systemClock, ...self } = options;
+    const {
+      hints: _,
+      advertised,
+      secret = "secret",
+      previousSecret,
+      key,
+      guard,
+      clock = systemClock,
+      ...self
+    } = options;
     this.#self = {
       id,
       cluster,
@@ -456,7 +488,8 @@ class Peer {
       clock,
       random: systemRandom,
       logger: { ...silentLogger, info: note, debug: note },
-      secrets: new ClusterSecrets(secret, previousSecret),
+      secrets: new ClusterSecrets(secret, previousSecret, key),
+      ...(guard && { guard }),
       ...(options.hints && { hints: options.hints }),
       boots: { checkAndRecord: async ({ boot }: Hello) => (boot < 1 ? "too old" : undefined) },
     });

@@ -1,4 +1,5 @@
 import { type Address, formatAddress } from "../base/address.ts";
+import { KvorumError } from "../base/errors.ts";
 import type { Clock } from "../platform/clock.ts";
 import type { Stream, StreamHandler } from "../platform/net/net.ts";
 import { JsonLines, type JsonObject } from "./json-lines.ts";
@@ -55,9 +56,10 @@ export class RequestPool {
       received: (request) => {
         const serial = request?.serial;
         if (serial !== undefined) this.#incoming.set(lines, this.#clock.monotonicMs());
-        void replyTo(request, answer).then((reply) => {
+        void replyTo(request, answer).then(({ reply, isDenied }) => {
           lines.send({ ...reply, serial });
-          if (serial === undefined || !this.#isOpen) lines.end();
+          // A new handshake can prove the cluster key, which one side may have lacked at the first.
+          if (serial === undefined || isDenied || !this.#isOpen) lines.end();
         });
       },
       closed: () => this.#incoming.delete(lines),
@@ -91,12 +93,19 @@ export class RequestPool {
   }
 }
 
-async function replyTo(request: JsonObject | undefined, answer: Answer): Promise<PeerReply> {
+interface Outcome {
+  readonly reply: PeerReply;
+  /** Whether the sender has failed to authenticate. */
+  readonly isDenied?: boolean;
+}
+
+async function replyTo(request: JsonObject | undefined, answer: Answer): Promise<Outcome> {
   if (typeof request?.type !== "string")
-    return { error: "invalid peer request: expected a JSON object with a type" };
+    return { reply: { error: "invalid peer request: expected a JSON object with a type" } };
   try {
-    return await answer(request as PeerRequest);
+    return { reply: await answer(request as PeerRequest) };
   } catch (error) {
-    return { error: error instanceof Error ? error.message : String(error) };
+    const isDenied = error instanceof KvorumError && error.code === "NOAUTH";
+    return { reply: { error: error instanceof Error ? error.message : String(error) }, isDenied };
   }
 }
