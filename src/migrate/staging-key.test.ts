@@ -134,3 +134,16 @@ test("search indexes and the key listing of an import omit a staging key", async
   await staging.commit(0);
   assert.equal(await found(), "1,k,1,k");
 });
+
+test("a user's key is not taken for a staging key because of its words", () => {
+  for (const end of [
+    "done",
+    "0123456789abcde",
+    "0123456789abcdeg",
+    "/123456789abcdef",
+    "2027-01-05T10:00:00Z",
+  ]) {
+    const name = Buffer.from(`jobs:kvorum-import:${end}0`);
+    assert.ok(!isStagingName(name, 0, name.length - 1), end);
+  }
+});

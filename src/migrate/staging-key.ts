@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import { limits } from "../base/limits.ts";
 import { type Reply, ReplyError } from "../protocol/reply.ts";
 import type { RequestArgument } from "../protocol/request-encoder.ts";
-import { stagingNameOf } from "../protocol/staging-name.ts";
+import { stagingIdLength, stagingNameOf } from "../protocol/staging-name.ts";
 import type { ValueKind } from "../rdb/value.ts";
 import type { SendCommand } from "./cluster-keys.ts";
 
@@ -41,7 +41,8 @@ export class StagingKey {
   constructor(ask: SendCommand, key: Buffer) {
     this.#ask = ask;
     this.#key = key;
-    this.name = Buffer.from(stagingNameOf(key.toString("latin1"), randomBytes(8).toString("hex")), "latin1");
+    const id = randomBytes(stagingIdLength / 2).toString("hex");
+    this.name = Buffer.from(stagingNameOf(key.toString("latin1"), id), "latin1");
   }
 
   /** Creates the key with a short command that may also read the real key. */

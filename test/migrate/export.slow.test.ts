@@ -100,7 +100,7 @@ test("an export needs only SYNC and INFO, names a missing permission, and omits 
   const file = join(folder.path, "dump.rdb");
   await using origin = await LiveServer.start();
   await using client = connect(origin.port);
-  await client.mset("k", "v", stagingNameOf("large", "1"), "omitted");
+  await client.mset("k", "v", stagingNameOf("large", "0123456789abcdef"), "omitted");
   const login = ["--user", "reader", "--password", "pw"];
   await client.acl("SETUSER", "reader", "on", ">pw", "~*", "+@read", "+@connection", "+info");
   const denied = await exportTo(file, origin.port, ...login);
