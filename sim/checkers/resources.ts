@@ -1,4 +1,5 @@
 import { limits } from "../../src/base/limits.ts";
+import { penalizedScriptsMax } from "../../src/engine/state/scripts/legacy-script-time.ts";
 import { pageBytes } from "../../src/engine/storage/memory/pages.ts";
 import { nodeBytesMax } from "../../src/engine/storage/trees/node.ts";
 import { commands } from "../../src/protocol/commands/table.ts";
@@ -60,6 +61,9 @@ export function boundsAtRest(nodes: number): Bounds {
     "tables.settings": any,
     tableBytes: 2 * nodeBytesMax,
     ...each("tables.scriptTime tables.scriptGrowth", 1),
+    // What a cluster keeps from engine version 7: the revision of its upgrade, and the scripts that were aborted.
+    "tables.etcdMarks": 1,
+    "Penalties.byName": penalizedScriptsMax,
 
     // Reused cursors keep their last position, and the last command.
     ...each("Arguments.start Arguments.end", 4 * defaults.argumentsKept),

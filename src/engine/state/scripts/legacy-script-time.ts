@@ -10,7 +10,7 @@ export const penaltyError: string =
 
 const periodMsMin = 10_000;
 const periodMsMax = 80_000;
-const scriptsMax = 100;
+export const penalizedScriptsMax = 100;
 /** Maximum stored length of a script name. A function's name could otherwise be as long as its library. */
 const nameBytes = 128;
 
@@ -37,7 +37,7 @@ export class Penalties {
     const key = name.slice(0, nameBytes);
     const previousMs = byName.get(key)?.[1] ?? 0;
     byName.delete(key);
-    if (byName.size >= scriptsMax) byName.delete(byName.keys().next().value!);
+    if (byName.size >= penalizedScriptsMax) byName.delete(byName.keys().next().value!);
     const periodMs = Math.min(2 * previousMs || periodMsMin, periodMsMax);
     byName.set(key, [now + periodMs, periodMs]);
   }
