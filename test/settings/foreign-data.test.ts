@@ -33,7 +33,6 @@ test("a first start beside foreign data is refused, with a directory to use and 
     ["dir $DIR/d", ["d/appendonly.aof"], "--dir", "d/appendonly.aof"],
     ["dir $DIR/d; dbfilename x", ["d/x"], "--dir", "d/x"],
     ["dir $DIR/d; appenddirname x", ["d/x/y"], "--dir", "d/x"],
-    ['dir $DIR/d; save ""', [rdb], "--dir", rdb],
     ["dir $DIR/d; data $DIR/other", [rdb], "--dir", rdb],
     ["dir $DIR/d; shards 2", [rdb], "--dir", rdb],
     [etcdVariables, [etcd], "--data-dir", etcd],
@@ -50,6 +49,11 @@ test("a first start beside foreign data is refused, with a directory to use and 
       `${flag} d/kvorum; kvorum import ${source} -c 127.0.0.1:6379`,
       JSON.stringify(given),
     );
+});
+
+test("the advice for a server without persistence keeps the imported data on disk", async () => {
+  const refusals = await refusalsOf('dir $DIR/d; save ""', rdb);
+  assert.match(adviceOf(refusals), /^--dir d\/kvorum --appendonly yes; kvorum import/);
 });
 
 test("a node starts if it has data, has another directory, or was told to keep nothing", async () => {

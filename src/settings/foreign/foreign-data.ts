@@ -45,9 +45,11 @@ export function foreignDataRefusals(configured: readonly ForeignDirectory[], sta
     .filter(({ path }, at) => found.findIndex((other) => resolve(other.path) === resolve(path)) === at)
     .map(({ program, path, file, flag }) => {
       const source = program === "etcd" ? join(file, "snap", "db") : file;
+      // Without persistence, the imported data would be gone after the next restart.
+      const flags = `${flag} ${shellWord(join(path, "kvorum"))}${memory ? " --appendonly yes" : ""}`;
       return (
         `${file} is data of ${program}, which kvorum does not load, so this node would serve an empty store. ` +
-        `To import it, stop ${program} and its clients, start the node with \`${flag} ${shellWord(join(path, "kvorum"))}\` from now on, ` +
+        `To import it, stop ${program} and its clients, start the node with \`${flags}\` from now on, ` +
         `and run \`kvorum import ${shellWord(source)} -c ${clientAddressOf(start)}\`. If the data is not needed, move it away`
       );
     });
