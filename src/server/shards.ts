@@ -17,7 +17,7 @@ export interface PartialReplica {
   readonly missing: readonly {
     readonly shard: number;
     readonly id: string;
-    readonly client: string | undefined;
+    readonly peer: string | undefined;
   }[];
 }
 

@@ -173,9 +173,9 @@ test("a split is refused for a standby, and the check fails until it has a repli
   await regions.nodes.get("n1")!.sees(refusal, "stderr");
 
   await regions.run(`shard split --force -c ${primary}:6379`);
-  await untilCheck(/s1 has no replica of shard 1.*--id s1\.1 --replica-of \S+:6380.*exit code 1/s);
+  await untilCheck(/s1 has no replica of shard 1.*--id s1\.1 --replica-of \S+:16380.*exit code 1/s);
   await regions.run(
-    `start --id s1.1 --listen ${standby}:6380 --data ./s1/shard-1 --replica-of ${primary}:6380`,
+    `start --id s1.1 --listen ${standby}:6380 --data ./s1/shard-1 --replica-of ${primary}:16380`,
   );
   await untilCheck(/exit code 0/);
   await regions.run(`start --id s2.1 --listen 10.1.0.2:6380 --replica-of ${primary}:6380`);

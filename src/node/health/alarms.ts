@@ -203,11 +203,11 @@ function voterAlarm(server: ServerContext): Alarm | undefined {
 function replicaAlarms({ shards }: ServerContext): Alarm[] {
   return (shards?.controller.partialReplicas() ?? []).map(({ machine, missing }) => {
     const numbers = missing.map(({ shard }) => shard).join(", ");
-    const flags = missing.map(({ id, client = "HOST:PORT" }) => `--id ${id} --replica-of ${client}`);
+    const flags = missing.map(({ id, peer = "HOST:PORT" }) => `--id ${id} --replica-of ${peer}`);
     return {
       severity: "warning",
       summary: `${machine} has no replica of ${missing.length === 1 ? "shard" : "shards"} ${numbers}`,
-      detail: `As a standby, it has only part of the keys. Start a node with ${flags.join(", and one with ")}, or remove its replicas with kvorum member remove. See docs/operations/standby.md, "Shards".`,
+      detail: `As a standby, it has only part of the keys. Start a node with ${flags.join(", and one with ")} and a port and directory of its own, or remove its replicas with kvorum member remove. See docs/operations/standby.md, "Shards".`,
     };
   });
 }

@@ -14,7 +14,7 @@ const examplesMax = 5;
 
 const problemOf: Readonly<Record<Conflict["kind"], (examples: string) => string>> = {
   keys: (examples) =>
-    `Recent commands span the cut, and would fail with CROSSSLOT or a script error: ${examples}. Give keys that are used together a common hash tag, such as {user:7} or BullMQ's prefix {bull}, and declare them in scripts; or move the application to one of the databases 1 to 15`,
+    `Recent commands span the split point, and would fail with CROSSSLOT or a script error: ${examples}. Give keys that are used together a common hash tag, such as {user:7} or BullMQ's prefix {bull}, and declare them in scripts; or move the application to one of the databases 1 to 15`,
   allKeys: (examples) =>
     `Recent scripts or transactions contain commands that would need all shards: ${examples}. Send those commands on their own`,
   database: (examples) =>

@@ -41,7 +41,7 @@ export function partialReplicas(map: readonly ShardInfo[], replicas: readonly st
   return replicas.flatMap((machine) => {
     const missing = map
       .filter((info) => !hasMember(info, machine))
-      .map(({ shard, members }) => ({ shard, id: memberIdOf(machine, shard), client: members[0]?.client }));
+      .map(({ shard, members }) => ({ shard, id: memberIdOf(machine, shard), peer: members[0]?.peer }));
     return missing.length === 0 ? [] : { machine, missing };
   });
 }
