@@ -28,9 +28,8 @@ export interface Destination {
   readonly done: (problem: string) => void;
 }
 
-/** A collection that exceeds either of these limits is written in several parts. */
+/** A collection that has more elements, or exceeds `limits.importPartBytes`, is written in several parts. */
 const partElementsMax = 5_000;
-export const partBytesMax = 262_144; // 256 KiB
 /** The estimated memory overhead of one buffered element: its Buffer and its slot in a command. */
 const bytesPerText = 200;
 const noProblem = Promise.resolve("");
@@ -146,9 +145,10 @@ export class KeyWriter implements ValueSink {
     const bytes = totalOf(filter.layers, "bytes");
     this.#writes = missingFilterSupport(this.#to.ask, this.#to.key);
     this.#bytes = bytes;
-    if (bytes <= partBytesMax) this.#write(this.#restore(encodeDump(9, (value) => value.filter(filter))));
+    if (bytes <= limits.importPartBytes)
+      this.#write(this.#restore(encodeDump(9, (value) => value.filter(filter))));
     else {
-      const [header, ...chunks] = chunksOf(filter, partBytesMax);
+      const [header, ...chunks] = chunksOf(filter, limits.importPartBytes);
       const { name } = this.#stage((staging) => staging.create(["BF.LOADCHUNK", staging.name, ...header!]));
       this.#append(chunks.map((chunk) => ["BF.LOADCHUNK", name, ...chunk]));
     }
@@ -183,7 +183,7 @@ export class KeyWriter implements ValueSink {
 
   #sendFull(): void {
     if (this.#kind === "string") return;
-    if (this.#texts.length >= partElementsMax || this.#bytes >= partBytesMax) this.#sendPart();
+    if (this.#texts.length >= partElementsMax || this.#bytes >= limits.importPartBytes) this.#sendPart();
   }
 
   #sendPart(): void {
@@ -195,11 +195,11 @@ export class KeyWriter implements ValueSink {
 
   /** Writes a string that is too long for SET. The last byte comes first, so that parts of zero bytes can be skipped. */
   #sendRanges(text: Buffer): void {
-    const zeros = Buffer.alloc(partBytesMax);
+    const zeros = Buffer.alloc(limits.importPartBytes);
     const { name } = this.#stage((staging) => staging.create(["SET", staging.name, ""]));
     const commands: Words[] = [["SETRANGE", name, text.length - 1, zeros.subarray(0, 1)]];
-    for (let at = 0; at < text.length; at += partBytesMax) {
-      const part = text.subarray(at, at + partBytesMax);
+    for (let at = 0; at < text.length; at += limits.importPartBytes) {
+      const part = text.subarray(at, at + limits.importPartBytes);
       if (part.equals(zeros)) continue;
       commands.push(["SETRANGE", name, at, Buffer.from(part)]);
       this.#bytes += part.length;

@@ -1,12 +1,9 @@
 import { KvorumError } from "../base/errors.ts";
 import { type Reply, ReplyError } from "../protocol/reply.ts";
-import type { RequestArgument } from "../protocol/request-encoder.ts";
-import type { SendCommand } from "./cluster-keys.ts";
 
 /** The target size of a page in bytes, and the maximum number of elements per page. */
 const pageBytes = 262_144; // 256 KiB
 const pageElementsMax = 10_000;
-const pipelinedCommandsMax = 1_000;
 
 /** Adapts the number of elements requested per page of a large value. */
 export class PageSize {
@@ -46,19 +43,6 @@ export function isTooLarge(reply: Reply): boolean {
 export function valid(reply: Reply): Reply {
   if (reply instanceof ReplyError) throw new KvorumError("ERR", reply.message);
   return reply;
-}
-
-/** Pipelines commands. Rejects on any error, but only when no command is in flight that could affect a later write. */
-export async function sendAll(
-  ask: SendCommand,
-  commands: Iterable<readonly RequestArgument[]>,
-): Promise<void> {
-  const all = [...commands];
-  for (let at = 0; at < all.length; at += pipelinedCommandsMax) {
-    const calls = all.slice(at, at + pipelinedCommandsMax).map((words) => ask(words));
-    await Promise.allSettled(calls);
-    for (const reply of await Promise.all(calls)) valid(reply);
-  }
 }
 
 export type ReplyFields = Readonly<Record<string, Reply | undefined>>;

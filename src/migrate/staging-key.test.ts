@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { newestClient, type Word } from "../../test/support/engine/harness.ts";
-import { withLimits } from "../../test/support/with-limits.ts";
+import { lowerLimits, withLimits } from "../../test/support/with-limits.ts";
 import { keySlot } from "../protocol/key-slot.ts";
 import { isStagingName } from "../protocol/staging-name.ts";
 import { decodeDump } from "../rdb/dump.ts";
@@ -15,13 +15,14 @@ import { ImportReport } from "./report.ts";
 import { StagingKey } from "./staging-key.ts";
 
 const key = Buffer.from("k");
-const [a, b, c] = ["a", "b", "c"].map((letter) => letter.repeat(270_000));
+const [a, b, c] = ["a", "b", "c"].map((letter) => letter.repeat(1_100));
+const smallParts = { importPartBytes: 1_024, valueBytesMax: 2_000 };
 const deadline = 4_102_444_800_000;
 
 /** The commands that create a value of several parts, and those that change it in several places. */
 const values: Record<string, readonly [creation: string, change?: string]> = {
   string: [`SET k ${a}${b}`],
-  filter: ["BF.RESERVE k 0.01 500000;BF.MADD k a b c d e f"],
+  filter: ["BF.RESERVE k 0.01 2000;BF.MADD k a b c d e f"],
   list: [`RPUSH k x ${a} 1 2 3 4 ${b} y`, "LPOP k;RPUSH k z;LSET k 1 w"],
   set: [`SADD k ${a} ${b} x`, "SADD k y;SREM k x"],
   zset: [`ZADD k 1 ${a} 2 ${b} 3 x`, "ZADD k 4 y;ZREM k x"],
@@ -70,7 +71,7 @@ async function copy(source: SendCommand, ask: SendCommand): Promise<string[]> {
   const expiresMs = Math.max(0, Number(await source(["PEXPIRETIME", key])));
   writer.setDestination({ ask, key, deadline: expiresMs, done: (problem) => problems.push(problem) });
   const dump = (await source(["DUMP", key])) as Buffer;
-  withLimits({ valueBytesMax: 300_000 }, () => decodeDump(dump, 0, dump.length, writer));
+  withLimits(smallParts, () => decodeDump(dump, 0, dump.length, writer));
   await inFlight.end();
   return problems;
 }
@@ -98,13 +99,33 @@ for (const [kind, [creation, change]] of Object.entries(values)) {
   });
 
   if (change !== undefined)
-    test(`the changes to a followed ${kind} appear in one step`, async () => {
+    test(`the changes to a followed ${kind} appear in one step, without a copy of it`, async () => {
       const [source, store] = [storeWith(`${creation};${change}`), storeWith(creation)];
-      const destination = checked(store, [storeWith(creation), source]);
+      const checking = checked(store, [storeWith(creation), source]);
+      const destination: SendCommand = async (words) => {
+        const reply = await checking(words);
+        assert.deepEqual(await otherKeys(store), []);
+        return reply;
+      };
       const action = await new CollectionPatcher().patch({ db: 0, key, deadline: -1, source, destination });
       assert.deepEqual([action, await isSame(source, store), await otherKeys(store)], ["copied", true, []]);
     });
 }
+
+test("a followed collection is left to a whole copy if its edit exceeds a part or cannot be completed", async () => {
+  using _limits = lowerLimits({ importPartBytes: smallParts.importPartBytes });
+  for (const [kind, change] of [
+    ["hash", `HSET k y ${c}`],
+    ["list", `RPUSH k ${c}`],
+    ["stream", `XADD k 5 f ${c}`],
+    ["stream", "XADD k 5 f v;XGROUP SETID k g 4;XREADGROUP GROUP g c STREAMS k >;XDEL k 5"],
+  ] as const) {
+    const [creation] = values[kind]!;
+    const [source, destination] = [storeWith(`${creation};${change}`), storeWith(creation)];
+    const action = await new CollectionPatcher().patch({ db: 0, key, deadline: -1, source, destination });
+    assert.deepEqual([action, await isSame(storeWith(creation), destination)], [undefined, true], kind);
+  }
+});
 
 test("a staging key has the slot of its key", () => {
   for (const name of ["", "k", "{tag}k", "a{}b", "a}b", "a{b", "k".repeat(65_535)].map((text) =>

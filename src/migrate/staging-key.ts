@@ -45,10 +45,10 @@ export class StagingKey {
     this.name = Buffer.from(stagingNameOf(key.toString("latin1"), id), "latin1");
   }
 
-  /** Creates the key with a short command that may also read the real key. */
+  /** Creates the key with a short command. */
   async create(words: Words): Promise<Reply> {
     const ttlMs = limits.stagingKeyTtlMs;
-    return orLost(await this.#ask(["EVAL", createScript, 2, this.name, this.#key, ttlMs, ...words]));
+    return orLost(await this.#ask(["EVAL", createScript, 1, this.name, ttlMs, ...words]));
   }
 
   /** Creates a collection with a placeholder, which keeps it in existence even if all hash fields expire. */

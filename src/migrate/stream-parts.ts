@@ -1,4 +1,5 @@
 import { KvorumError } from "../base/errors.ts";
+import { limits } from "../base/limits.ts";
 import { StreamId } from "../base/stream-id.ts";
 import { encodeDump, finishDump } from "../rdb/dump.ts";
 import { type IdempotentId, needsIdempotency } from "../rdb/idempotency.ts";
@@ -7,9 +8,8 @@ import type { GroupValue, StreamEntry, StreamSink, StreamState } from "../rdb/va
 import { type RdbVersion, redis8Version } from "../rdb/version.ts";
 import { ValueWriter } from "../rdb/write-value.ts";
 
-/** The limits per part: the number of entries, consumers and pending entries, and the approximate size. */
+/** The maximum number of entries, consumers and pending entries per part. */
 const partElementsMax = 2_000;
-const partBytesMax = 262_144; // 256 KiB
 
 export type SendPart = (payload: Buffer, isLast: boolean, state: StreamState) => void;
 
@@ -91,7 +91,7 @@ export class StreamParts implements StreamSink {
   }
 
   get #isFull(): boolean {
-    return this.#elements >= partElementsMax || this.#bytes >= partBytesMax;
+    return this.#elements >= partElementsMax || this.#bytes >= limits.importPartBytes;
   }
 
   #count(texts: readonly Buffer[]): void {

@@ -2,8 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { SendCommand } from "../../src/migrate/cluster-keys.ts";
 import { differenceOf, findKeys } from "../../src/migrate/compare.ts";
+import { applyEdit } from "../../src/migrate/redis/atomic-edit.ts";
 import { CollectionPatcher } from "../../src/migrate/redis/collection-patcher.ts";
-import { patchList } from "../../src/migrate/redis/list-patch.ts";
+import { listEditOf } from "../../src/migrate/redis/list-patch.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { Store } from "./following.ts";
 
@@ -37,9 +38,9 @@ for (const [kind, [creation, ...changes]] of Object.entries(scripts))
     const source: SendCommand = (words) => store.nodes.link(0).ask(words);
     let expiresAtWrite = false;
     const destination: SendCommand = async (words) => {
-      if (/^(?:HSET|[SZ]ADD|[LR]PUSH)$/.test(String(words[0]))) {
-        assert.doesNotMatch(words.join(), /kept/);
-        if (expiresAtWrite) await store.nodes.link(1).ask(["PEXPIRE", words[1]!, 0]);
+      if (words[0] === "EVAL") {
+        assert.doesNotMatch(words.join(), /kept|COPY|kvorum-import/);
+        if (expiresAtWrite) await store.call("PEXPIRE k 0", 1);
       }
       return store.nodes.link(1).ask(words);
     };
@@ -59,7 +60,8 @@ for (const [kind, [creation, ...changes]] of Object.entries(scripts))
     }
     expiresAtWrite = true;
     await store.call(kind === "list" ? "RPUSH k last" : creation!);
-    assert.equal(await patch(), undefined, "a key whose staging key is lost is copied whole");
+    assert.equal(await patch(), undefined, "a key that expires meanwhile is copied whole");
+    assert.equal(await store.call("EXISTS k", 1), 0);
     await store.call("SET k text");
     assert.equal(await patch(), undefined, "a key of another type is copied whole");
   });
@@ -79,7 +81,8 @@ test("random edits of lists with repeated items are reproduced", async () => {
     for (let edits = random(5); edits > 0; edits--)
       wanted.splice(random(wanted.length + 1), random(5), ...items(random(round % 40 === 0 ? 300 : 5)));
     await store.run("DEL k", `RPUSH k ${old.join(" ")}`);
-    const count = await patchList((words) => store.nodes.link(0).ask(words), key, old, wanted);
-    assert.equal(String(await store.call("LRANGE k 0 -1")), String(count === undefined ? old : wanted));
+    const edit = listEditOf(key, old, wanted);
+    assert.ok(await applyEdit((words) => store.nodes.link(0).ask(words), key, -1, edit ?? []));
+    assert.equal(String(await store.call("LRANGE k 0 -1")), String(edit === undefined ? old : wanted));
   }
 });

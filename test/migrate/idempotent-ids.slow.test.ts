@@ -7,7 +7,7 @@ import { InFlightWrites } from "../../src/migrate/in-flight-writes.ts";
 import { KeyWriter } from "../../src/migrate/key-writer.ts";
 import { readValue, tooLarge } from "../../src/migrate/read-value.ts";
 import { Sequence } from "../../src/migrate/redis/sequence.ts";
-import { patchStream } from "../../src/migrate/redis/stream-patch.ts";
+import { streamEditOf } from "../../src/migrate/redis/stream-patch.ts";
 import { ImportReport } from "../../src/migrate/report.ts";
 import { dumpIfIdempotent } from "../../src/migrate/stream-pages.ts";
 import { ReplyError } from "../../src/protocol/reply.ts";
@@ -107,8 +107,9 @@ test("a stream with idempotent IDs or their settings is copied whole instead of 
   };
   for (const change of [plain, named, configured]) {
     const [source, destination] = [storeWith(plain, plain, change), storeWith(plain, plain)];
-    const count = await patchStream(destination, key, await read(destination), await read(source));
-    assert.equal(count !== undefined, change === plain, change);
+    const old = await read(destination);
+    const edit = streamEditOf(key, old, old.state!, await read(source));
+    assert.equal(edit !== undefined, change === plain, change);
   }
 });
 

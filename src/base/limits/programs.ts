@@ -188,6 +188,11 @@ export const programLimits = {
    */
   followedElementsBytesMax: 134_217_728, // 128 MiB
   /**
+   * The size of the parts in which an import writes a large value, and of the largest edit that `--follow` applies in place.
+   * One part does not delay the destination's other clients noticeably.
+   */
+  importPartBytes: 262_144, // 256 KiB
+  /**
    * The TTL of the key in which an import builds a large value. Each write renews it. It exceeds the timeouts of a read from
    * the source and of a write together.
    */

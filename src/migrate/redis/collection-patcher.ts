@@ -1,19 +1,20 @@
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
-import type { Reply } from "../../protocol/reply.ts";
 import type { ValueSink } from "../../rdb/value.ts";
 import type { SendCommand } from "../cluster-keys.ts";
 import { problemOf } from "../compare.ts";
-import { additionsOf, partBytesMax } from "../key-writer.ts";
-import { valid } from "../pages.ts";
+import { additionsOf } from "../key-writer.ts";
 import { readValue, tooLarge } from "../read-value.ts";
-import { patchList } from "./list-patch.ts";
+import { readStreamState } from "../stream-pages.ts";
+import { isSameStreamState } from "../stream-state.ts";
+import { applyEdit, batchesOf, editOf, type Words } from "./atomic-edit.ts";
+import { listEditOf } from "./list-patch.ts";
 import { Sequence } from "./sequence.ts";
-import { StagedEdit } from "./staged-edit.ts";
-import { patchStream } from "./stream-patch.ts";
+import { streamEditOf } from "./stream-patch.ts";
 
 const removals = { hash: "HDEL", set: "SREM", zset: "ZREM" } as const;
 type Kind = keyof typeof removals;
+type SequenceKind = "list" | "stream";
 /** The estimated memory of an element, excluding its characters. */
 const elementBytes = 120;
 /** A changing collection up to this MEMORY USAGE is read with DUMP, which is much faster than reading pages. */
@@ -46,7 +47,7 @@ interface Patch {
   readonly destination: SendCommand;
 }
 
-/** Updates large collections by writing only the elements that differ. The changes to a key appear at once. */
+/** Updates large collections in place, with one script that writes only the elements that differ. */
 export class CollectionPatcher {
   /** The elements that the destination has, by key, least recently used first. This saves reading them again. */
   readonly #cache = new Map<string, CachedElements>();
@@ -60,14 +61,15 @@ export class CollectionPatcher {
     return this.#withElements(patch, (elements) => this.#update(patch, elements));
   }
 
-  /** Caches a list or stream that was just copied whole, so that the finish need not read it from the destination. */
+  /** Caches a collection that was just copied whole, so that the finish need not read it from the destination. */
   async preload(patch: Patch): Promise<void> {
     const { key, destination } = patch;
     await this.#withElements(patch, async (elements) => {
       const kind = String(await destination(["TYPE", key]));
-      if ((kind === "list" || kind === "stream") && (await canDump(destination, key)))
-        elements.sequence = await this.#readSequence(destination, key, kind, elements);
-      return elements.sequence;
+      // A larger collection could displace all others.
+      if (!isCollection(kind) || !(await canDump(destination, key))) return undefined;
+      await this.#load(patch, kind, elements);
+      return elements;
     });
   }
 
@@ -101,46 +103,63 @@ export class CollectionPatcher {
   async #update(patch: Patch, elements: CachedElements): Promise<"copied" | "same" | undefined> {
     const { key, deadline, source, destination } = patch;
     const kind = String(await source(["TYPE", key]));
-    const isSequence = kind === "list" || kind === "stream";
-    if (!isSequence && !Object.hasOwn(removals, kind)) return undefined;
-    const oldDeadline = Math.max(-1, Number(await destination(["PEXPIRETIME", key])));
-    const edit = new StagedEdit(destination, key);
-    try {
-      const differences = isSequence
-        ? await this.#patchSequence({ ...patch, destination: edit.ask }, kind, elements)
-        : await this.#patchElements(patch, edit, kind as Kind, elements);
-      if (differences === undefined) return undefined;
-      if (await edit.commit(Math.max(0, deadline))) return "copied";
-    } finally {
-      await edit.close();
-    }
-    if ((await destination(["PEXPIRETIME", key])) !== oldDeadline) return undefined;
-    if (deadline === oldDeadline) return "same";
-    const reply = await destination(deadline < 0 ? ["PERSIST", key] : ["PEXPIREAT", key, deadline]);
-    return reply === 1 ? "copied" : undefined;
+    if (!isCollection(kind) || String(await destination(["TYPE", key])) !== kind) return undefined;
+    const oldDeadline = Number(await destination(["PEXPIRETIME", key]));
+    const isCached = elements.bytes > 0;
+    if (!isCached) await this.#load(patch, kind, elements);
+    const edit =
+      kind === "list" || kind === "stream"
+        ? await this.#sequenceEdit(patch, kind, elements)
+        : await this.#elementsEdit(patch, kind, elements, isCached);
+    if (edit === undefined) return undefined;
+    if (edit.length === 0 && deadline === oldDeadline)
+      return (await destination(["PEXPIRETIME", key])) === deadline ? "same" : undefined;
+    // An unchanged TTL is set too, because a collection loses it if the edit empties it for a moment.
+    if (deadline >= 0) edit.push(["PEXPIREAT", key, deadline]);
+    else if (oldDeadline >= 0) edit.push(["PERSIST", key]);
+    if (!(await applyEdit(destination, key, oldDeadline, edit))) return undefined;
+    // Servers differ in how stream commands update the counters.
+    const state = elements.sequence?.state;
+    return state === undefined || isSameStreamState(state, await readStreamState(destination, key))
+      ? "copied"
+      : undefined;
   }
 
-  async #patchSequence(
-    { key, source, destination }: Patch,
-    kind: "list" | "stream",
+  /** Reads the destination's collection into the empty `elements`. */
+  async #load(
+    { key, destination }: Patch,
+    kind: Kind | SequenceKind,
     elements: CachedElements,
-  ): Promise<number | undefined> {
-    if (String(await destination(["TYPE", key])) !== kind) return undefined;
-    const old = elements.sequence ?? (await this.#readSequence(destination, key, kind, elements));
+  ): Promise<void> {
+    if (kind === "list" || kind === "stream")
+      elements.sequence = await this.#readSequence(destination, key, kind, elements);
+    else {
+      const add: OnElement = (name, value, number) => this.#set(elements, name, { value, number, read: 0 });
+      await readValue(tooLarge, destination, key, sinkOf(kind, add));
+    }
+  }
+
+  /** Makes `elements` equal to the source. Resolves with the same edit for the destination, if there is one. */
+  async #sequenceEdit(
+    { key, source, destination }: Patch,
+    kind: SequenceKind,
+    elements: CachedElements,
+  ): Promise<Words[] | undefined> {
+    const old = elements.sequence;
+    if (old === undefined) return undefined;
     const oldBytes = elements.bytes;
     const wanted = await this.#readSequence(source, key, kind, elements);
-    const differences = await (kind === "list"
-      ? patchList(destination, key, old.items, wanted.items)
-      : patchStream(destination, key, old, wanted));
     elements.sequence = wanted;
     this.#reserve(elements, -oldBytes);
-    return differences;
+    return kind === "list"
+      ? listEditOf(key, old.items, wanted.items)
+      : streamEditOf(key, old, await readStreamState(destination, key), wanted);
   }
 
   async #readSequence(
     ask: SendCommand,
     key: Buffer,
-    kind: "list" | "stream",
+    kind: SequenceKind,
     elements: CachedElements,
   ): Promise<Sequence> {
     const sequence = new Sequence(kind, (bytes) => this.#reserve(elements, elementBytes + bytes));
@@ -148,37 +167,14 @@ export class CollectionPatcher {
     return sequence;
   }
 
-  async #patchElements(
-    patch: Patch,
-    edit: StagedEdit,
+  /** Like `#sequenceEdit`, for a hash, set or sorted set. */
+  async #elementsEdit(
+    { key, source }: Patch,
     kind: Kind,
     elements: CachedElements,
-  ): Promise<number | undefined> {
-    const { key, source, destination } = patch;
-    const fitsDump = await canDump(source, key);
-    const oldKind = String(await destination(["TYPE", key]));
-    const isCached = elements.bytes > 0;
-    // The first copy fills the cache, unless the collection could displace all others.
-    if (oldKind !== kind && (oldKind !== "none" || isCached || !fitsDump)) return undefined;
-    if (!isCached)
-      await readValue(
-        tooLarge,
-        destination,
-        key,
-        sinkOf(kind, (name, value, number) => this.#set(elements, name, { value, number, read: 0 })),
-      );
-    const dump = isCached && fitsDump ? await source(["DUMP", key]) : tooLarge;
-    if (oldKind === "none") await edit.startEmpty(kind);
-    return this.#writeDifferences({ ...patch, destination: edit.ask }, kind, dump, elements);
-  }
-
-  /** Makes `elements` and the destination equal to the source. Resolves with the number of differences. */
-  async #writeDifferences(
-    { key, source, destination }: Patch,
-    kind: Kind,
-    dump: Reply,
-    elements: CachedElements,
-  ): Promise<number> {
+    isCached: boolean,
+  ): Promise<Words[] | undefined> {
+    const dump = isCached && (await canDump(source, key)) ? await source(["DUMP", key]) : tooLarge;
     const read = ++elements.reads;
     const changed: string[] = [];
     const compare: OnElement = (name, value, number) => {
@@ -192,13 +188,8 @@ export class CollectionPatcher {
     await readValue(dump, source, key, sinkOf(kind, compare));
     const removed: string[] = [];
     for (const [name, element] of elements) if (element.read !== read) removed.push(name);
-    // Add first, so that the key never becomes empty and loses its TTL.
-    for (const names of partsOf(changed, elements))
-      await writeElements(destination, key, kind, names, elements);
-    for (const names of partsOf(removed, elements))
-      valid(await destination([removals[kind], key, ...names.map(bufferOf)]));
     for (const name of removed) this.#set(elements, name, undefined);
-    return changed.length + removed.length;
+    return editOf(elementCommandsOf(key, kind, changed, removed, elements));
   }
 
   /** Replaces or removes an element. Throws `KvorumError` if the memory limit does not allow that. */
@@ -225,6 +216,10 @@ export class CollectionPatcher {
   }
 }
 
+function isCollection(type: string): type is Kind | SequenceKind {
+  return type === "list" || type === "stream" || Object.hasOwn(removals, type);
+}
+
 async function canDump(ask: SendCommand, key: Buffer): Promise<boolean> {
   return Number(await ask(["MEMORY", "USAGE", key])) <= dumpedBytesMax;
 }
@@ -246,39 +241,19 @@ function sinkOf(kind: Kind, onElement: OnElement): ValueSink {
   };
 }
 
-async function writeElements(
-  ask: SendCommand,
+function* elementCommandsOf(
   key: Buffer,
   kind: Kind,
-  names: readonly string[],
+  changed: readonly string[],
+  removed: readonly string[],
   elements: CachedElements,
-): Promise<void> {
-  const texts: Buffer[] = [];
-  const numbers: number[] = [];
-  for (const name of names) {
-    const element = elements.get(name)!;
-    texts.push(bufferOf(name));
-    if (kind === "hash") texts.push(bufferOf(element.value));
-    numbers.push(element.number);
+): Iterable<Words> {
+  for (const names of batchesOf(changed)) {
+    const texts = kind === "hash" ? names.flatMap((name) => [name, elements.get(name)!.value]) : names;
+    const numbers = names.map((name) => elements.get(name)!.number);
+    yield* additionsOf(kind, key, texts.map(bufferOf), numbers);
   }
-  const [addition, ...expirations] = additionsOf(kind, key, texts, numbers);
-  valid(await ask(addition!));
-  for (const reply of await Promise.all(expirations.map(ask))) valid(reply);
-}
-
-/** Splits names into parts that each fit into one command. */
-function* partsOf(names: Iterable<string>, elements: CachedElements): Iterable<string[]> {
-  let part: string[] = [];
-  let bytes = 0;
-  for (const name of names) {
-    part.push(name);
-    bytes += bytesOf(name, elements.get(name)!);
-    if (bytes < partBytesMax) continue;
-    yield part;
-    part = [];
-    bytes = 0;
-  }
-  if (part.length > 0) yield part;
+  for (const names of batchesOf(removed)) yield [removals[kind], key, ...names.map(bufferOf)];
 }
 
 function bytesOf(name: string, element: Element | undefined): number {

@@ -1,15 +1,11 @@
 import { createHash, randomUUID } from "node:crypto";
-import type { SendCommand } from "../cluster-keys.ts";
-import { partBytesMax } from "../key-writer.ts";
-import { sendAll, valid } from "../pages.ts";
+import { batchesOf, editOf, type Words } from "./atomic-edit.ts";
 
 /** The number of consecutive equal items that end a difference. One is not enough, because items may repeat. */
 const anchorItems = 4;
 /** Each command that changes the interior of a list scans it. Beyond these counts, the rest is rewritten. */
 const replacementsMax = 5_000;
 const insertionsMax = 100;
-/** The assumed overhead of an item in a command, which limits the number of arguments. */
-const itemBytes = 50;
 
 /** Replaces the old items in [from, to) with `items`. */
 interface Edit {
@@ -19,51 +15,41 @@ interface Edit {
 }
 
 /**
- * Changes a list from `old` to `wanted`, whose items are latin1 text. Resolves with the number of differences, or
- * with undefined if the lists have nothing in common.
+ * Returns the commands that change a list from `old` to `wanted`, whose items are latin1 text. Returns undefined if
+ * the lists have nothing in common, or differ too much for one edit.
  */
-export async function patchList(
-  ask: SendCommand,
+export function listEditOf(
   key: Buffer,
   old: readonly string[],
   wanted: readonly string[],
-): Promise<number | undefined> {
+): Words[] | undefined {
   const edits = editsOf(old, wanted);
-  const count = edits.length;
+  return edits[0]?.from === 0 && edits[0].to === old.length ? undefined : editOf(commandsOf(key, old, edits));
+}
+
+function* commandsOf(key: Buffer, old: readonly string[], edits: Edit[]): Iterable<Words> {
   const head = edits[0]?.from === 0 ? edits.shift() : undefined;
-  if (head?.to === old.length) return undefined;
   const tail = edits.at(-1)?.to === old.length ? edits.pop() : undefined;
-  if (tail !== undefined) valid(await ask(["LTRIM", key, 0, tail.from - 1]));
-  await editInterior(ask, key, old, edits);
-  if (head !== undefined) valid(await ask(["LTRIM", key, head.to, -1]));
-  for (const part of partsOf(head?.items.toReversed() ?? [])) valid(await ask(["LPUSH", key, ...part]));
-  for (const part of partsOf(tail?.items ?? [])) valid(await ask(["RPUSH", key, ...part]));
-  return count;
+  if (tail !== undefined) yield ["LTRIM", key, 0, tail.from - 1];
+  yield* interiorCommandsOf(key, old, edits);
+  if (head !== undefined) yield ["LTRIM", key, head.to, -1];
+  for (const items of batchesOf(head?.items.toReversed() ?? [])) yield ["LPUSH", key, ...items.map(bufferOf)];
+  for (const items of batchesOf(tail?.items ?? [])) yield ["RPUSH", key, ...items.map(bufferOf)];
 }
 
 /** LINSERT and LREM address items by value, so their positions are first set to unique markers. */
-async function editInterior(
-  ask: SendCommand,
-  key: Buffer,
-  old: readonly string[],
-  edits: readonly Edit[],
-): Promise<void> {
+function* interiorCommandsOf(key: Buffer, old: readonly string[], edits: readonly Edit[]): Iterable<Words> {
   const [removed, pivot] = [randomUUID(), randomUUID()];
-  await sendAll(
-    ask,
-    edits.flatMap(({ from, to, items }) =>
-      Array.from({ length: to - from }, (_, i) => ["LSET", key, from + i, bufferOf(items[i] ?? removed)]),
-    ),
-  );
+  for (const { from, to, items } of edits)
+    for (let at = from; at < to; at++) yield ["LSET", key, at, bufferOf(items[at - from] ?? removed)];
   for (const { from, to, items } of edits.toReversed()) {
     const inserted = items.slice(to - from);
     if (inserted.length === 0) continue;
-    valid(await ask(["LSET", key, to, pivot]));
-    for (const item of inserted) valid(await ask(["LINSERT", key, "BEFORE", pivot, bufferOf(item)]));
-    valid(await ask(["LSET", key, to + inserted.length, bufferOf(old[to]!)]));
+    yield ["LSET", key, to, pivot];
+    for (const item of inserted) yield ["LINSERT", key, "BEFORE", pivot, bufferOf(item)];
+    yield ["LSET", key, to + inserted.length, bufferOf(old[to]!)];
   }
-  if (edits.some(({ from, to, items }) => items.length < to - from))
-    valid(await ask(["LREM", key, 0, removed]));
+  if (edits.some(({ from, to, items }) => items.length < to - from)) yield ["LREM", key, 0, removed];
 }
 
 /** Returns ascending edits with unchanged items between them. Takes linear time, so they may not be minimal. */
@@ -116,15 +102,6 @@ function nextAnchor(
     if (to !== undefined) return [to, at + i];
   }
   return [old.length, wanted.length];
-}
-
-function* partsOf(items: readonly string[]): Iterable<Buffer[]> {
-  for (let at = 0; at < items.length; ) {
-    const from = at;
-    for (let bytes = 0; at < items.length && bytes < partBytesMax; at++)
-      bytes += items[at]!.length + itemBytes;
-    yield items.slice(from, at).map(bufferOf);
-  }
 }
 
 function bufferOf(text: string): Buffer {

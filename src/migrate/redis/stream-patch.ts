@@ -1,24 +1,19 @@
-import type { RequestArgument } from "../../protocol/request-encoder.ts";
 import { needsIdempotency } from "../../rdb/idempotency.ts";
 import type { GroupValue, PendingValue, StreamState } from "../../rdb/value.ts";
-import type { SendCommand } from "../cluster-keys.ts";
-import { sendAll, valid } from "../pages.ts";
-import { readStreamState } from "../stream-pages.ts";
 import { deliveryToleranceMs, isSameStreamState } from "../stream-state.ts";
+import { editOf, type Words } from "./atomic-edit.ts";
 import { type Sequence, textsOfEntry } from "./sequence.ts";
 
-type Words = readonly RequestArgument[];
-
 /**
- * Changes a stream from `old` to `wanted`. Resolves with the number of differences, or with undefined if the stream
- * must be copied whole, because that is faster or because stream commands cannot produce its state.
+ * Returns the commands that change a stream from `old` and `oldState` to `wanted`. Returns undefined if the stream must be
+ * copied whole, because it differs too much or because stream commands cannot produce its state.
  */
-export async function patchStream(
-  ask: SendCommand,
+export function streamEditOf(
   key: Buffer,
   old: Sequence,
+  oldState: StreamState,
   wanted: Sequence,
-): Promise<number | undefined> {
+): Words[] | undefined {
   const { state, ids, items } = wanted;
   if (state === undefined || state.lacksIdempotentIds) return undefined;
   if (state.idempotency && needsIdempotency(state.idempotency, state.idempotency.ids.length))
@@ -31,52 +26,44 @@ export async function patchStream(
       if (old.items[i] !== items[shared++]) return undefined;
     } else if (shared > 0) deletions.push(["XDEL", key, String(id)]);
   }
-  const differences = old.ids.length + ids.length - 2 * shared;
-  const oldState = await readStreamState(ask, key);
-  if (differences === 0 && isSameStreamState(state, oldState)) return 0;
+  if (old.ids.length === shared && ids.length === shared && isSameStreamState(state, oldState)) return [];
   if (ids.length - shared + deletions.length >= shared) return undefined;
 
-  // XADD fails if an ID is out of order.
-  await sendAll(
-    ask,
-    ids.slice(shared).map((id, i) => ["XADD", key, String(id), ...textsOfEntry(items[shared + i]!)]),
-  );
-  const { lastId, added, deletedId } = state;
-  valid(
-    await ask([
-      "XSETID",
-      key,
-      String(lastId),
-      "ENTRIESADDED",
-      String(added),
-      "MAXDELETEDID",
-      String(deletedId),
-    ]),
-  );
-  // Entries are deleted last, because XCLAIM ignores those that do not exist.
-  await patchGroups(ask, key, oldState, state);
-  await sendAll(ask, [["XTRIM", key, "MINID", String(ids[0])], ...deletions]);
-  return isSameStreamState(state, await readStreamState(ask, key)) ? differences + 1 : undefined;
+  function* commands(state: StreamState): Iterable<Words> {
+    // Only the first XADD can fail, if its ID is out of order. The stream is then unchanged.
+    for (let i = shared; i < ids.length; i++) yield ["XADD", key, String(ids[i]), ...textsOfEntry(items[i]!)];
+    const counters = ["ENTRIESADDED", String(state.added), "MAXDELETEDID", String(state.deletedId)];
+    yield ["XSETID", key, String(state.lastId), ...counters];
+    // Entries are deleted last, because XCLAIM ignores those that do not exist.
+    yield* groupChanges(key, oldState, state);
+    yield ["XTRIM", key, "MINID", String(ids[0])];
+    yield* deletions;
+  }
+  const edit = editOf(commands(state));
+  const missing = new Set(edit?.flatMap((words) => (words[0] === "XCLAIM" ? [words[5]] : [])));
+  if (missing.size > 0) for (const id of old.ids.concat(ids.slice(shared))) missing.delete(String(id));
+  return missing.size === 0 && releasedIn(state) === releasedIn(oldState) ? edit : undefined;
 }
 
-async function patchGroups(
-  ask: SendCommand,
-  key: Buffer,
-  old: StreamState,
-  wanted: StreamState,
-): Promise<void> {
+/** Identifies the entries that XNACK has released. An edit does not change them. */
+function releasedIn({ groups }: StreamState): string {
+  return groups
+    .flatMap(({ name, released }) =>
+      released.map(({ id, deliveries }) => [name.toString("hex"), id, deliveries]),
+    )
+    .join();
+}
+
+function* groupChanges(key: Buffer, old: StreamState, wanted: StreamState): Iterable<Words> {
   const groups = byName(old.groups);
   for (const group of wanted.groups) {
     const earlier = take(groups, group.name.toString("latin1"));
     const position = [String(group.lastId), "ENTRIESREAD", String(group.read)];
     if (earlier?.read !== group.read || earlier.lastId.compare(group.lastId) !== 0)
-      valid(await ask(["XGROUP", earlier === undefined ? "CREATE" : "SETID", key, group.name, ...position]));
-    await sendAll(ask, consumerChanges(key, earlier, group, String(wanted.lastId)));
+      yield ["XGROUP", earlier === undefined ? "CREATE" : "SETID", key, group.name, ...position];
+    yield* consumerChanges(key, earlier, group, String(wanted.lastId));
   }
-  await sendAll(
-    ask,
-    [...groups.values()].map(({ name }) => ["XGROUP", "DESTROY", key, name]),
-  );
+  for (const { name } of groups.values()) yield ["XGROUP", "DESTROY", key, name];
 }
 
 /** Yields the commands that update the consumers and pending entries of a group. Their order does not matter. */
