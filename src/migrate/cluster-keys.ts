@@ -6,6 +6,7 @@ import { ConnectionError, KvClientError } from "../client/errors.ts";
 import { type Reply, ReplyError } from "../protocol/reply.ts";
 import type { RequestArgument } from "../protocol/request-encoder.ts";
 import type { ShardInfo } from "../protocol/shard-map.ts";
+import { isStagingName } from "../protocol/staging-name.ts";
 import { callCluster, openClient } from "../remote/cluster-client.ts";
 import type { Target } from "../remote/target.ts";
 import { callShard, shardsOf } from "./cluster-shards.ts";
@@ -65,7 +66,7 @@ export class ClusterKeys {
     )
       throw new KvorumError(
         "ERR",
-        `${this.name} refuses ${words[0]}: ${reply.message}${adviceOf(words, reply)}`,
+        `${this.name} refuses ${words[0]}: ${reply.message.replace(/\.$/, "")}${adviceOf(words, reply)}`,
       );
     return reply;
   }
@@ -202,9 +203,13 @@ export class ClusterKeys {
   }
 }
 
-/** Returns the advice for a refused command, or "". Only `StagingKey` sends EVAL. */
-function adviceOf([name]: readonly RequestArgument[], { code }: ReplyError): string {
-  if (name !== "EVAL" || code !== "NOPERM") return "";
+/** Returns the advice for a refused command, or "". */
+function adviceOf(words: readonly RequestArgument[], { code }: ReplyError): string {
+  const key = words[words[0] === "EVAL" ? 3 : 1];
+  if (!Buffer.isBuffer(key) || !isStagingName(key, 0, key.length)) return "";
+  if (code === "OOM")
+    return "; replacing a large key needs room for both its old and its new value: raise maxmemory, or delete the key first";
+  if (code !== "NOPERM") return "";
   return "; a large value is built in a staging key: allow +eval +@keyspace, and the names KEY:kvorum-import:*";
 }
 

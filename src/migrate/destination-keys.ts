@@ -11,11 +11,15 @@ import { isKvorumIn } from "./redis/info.ts";
 import { RedisDestination } from "./redis/redis-destination.ts";
 import { type Login, RedisNodes } from "./redis/redis-nodes.ts";
 import { replicationIdIn } from "./redis/redis-source.ts";
+import { StagingKeys } from "./staging-key.ts";
 
 const pollMs = 50;
+/** How long the end of an import waits for the deletion of its staging keys. */
+const discardMs = 5_000;
 
 /** The destination of an import: a kvorum cluster or, for a rollback, Redis or Valkey. */
 export class DestinationKeys extends ClusterKeys {
+  readonly stagingKeys: StagingKeys = new StagingKeys();
   readonly #target: Target;
   #redis: RedisDestination | undefined;
   #pendingCalls = 0;
@@ -116,6 +120,13 @@ export class DestinationKeys extends ClusterKeys {
 
   override size(db: number): Promise<number> {
     return this.#redis?.size(db) ?? super.size(db);
+  }
+
+  /** Deletes the staging keys of unfinished values. Destroys the connections if the destination does not answer. */
+  async discardStagingKeys(): Promise<void> {
+    const timer = systemClock.after(discardMs, () => this.destroy("the import is over"));
+    await this.stagingKeys.close();
+    timer.cancel();
   }
 
   override close(): Promise<void> {

@@ -14,7 +14,7 @@ import { chunksOf, missingFilterSupport } from "./filters.ts";
 import type { InFlightWrites } from "./in-flight-writes.ts";
 import type { ImportReport } from "./report.ts";
 import { hasRoundedNumber, roundedNumber } from "./rounding.ts";
-import { StagingKey } from "./staging-key.ts";
+import { StagingKey, type StagingKeys } from "./staging-key.ts";
 import { type SendPart, StreamParts, wholeStream } from "./stream-parts.ts";
 import { hasLostIds } from "./stream-state.ts";
 
@@ -26,6 +26,13 @@ export interface Destination {
   readonly deadline: number;
   /** Called once: with "" after the value has been written, or with the error message if that failed. */
   readonly done: (problem: string) => void;
+}
+
+export interface WriterOptions {
+  /** The format of a destination that is Redis or Valkey. */
+  readonly rdbVersion?: RdbVersion | undefined;
+  /** The set in which unfinished staging keys are recorded. */
+  readonly stagingKeys?: StagingKeys;
 }
 
 /** A collection that has more elements, or exceeds `limits.importPartBytes`, is written in several parts. */
@@ -42,6 +49,7 @@ export class KeyWriter implements ValueSink {
   readonly #inFlight: InFlightWrites;
   readonly #report: ImportReport;
   readonly #rdbVersion: RdbVersion | undefined;
+  readonly #stagingKeys: StagingKeys | undefined;
   #to!: Destination;
   #kind: ValueKind = "string";
   /** The elements that have not been sent yet. For a hash, fields and values alternate. */
@@ -56,10 +64,15 @@ export class KeyWriter implements ValueSink {
 
   /**
    * Writes are tracked in `inFlight`. The caller must wait for capacity there before passing in much more
-   * data. `rdbVersion` is the format of a destination that is Redis or Valkey.
+   * data.
    */
-  constructor(inFlight: InFlightWrites, report: ImportReport, rdbVersion?: RdbVersion) {
+  constructor(
+    inFlight: InFlightWrites,
+    report: ImportReport,
+    { rdbVersion, stagingKeys }: WriterOptions = {},
+  ) {
     this.#rdbVersion = rdbVersion;
+    this.#stagingKeys = stagingKeys;
     this.#inFlight = inFlight;
     this.#report = report;
   }
@@ -215,7 +228,7 @@ export class KeyWriter implements ValueSink {
 
   /** Queues the creation of the staging key. */
   #stage(create: (staging: StagingKey) => Promise<Reply>): StagingKey {
-    const staging = new StagingKey(this.#to.ask, this.#to.key);
+    const staging = new StagingKey(this.#to.ask, this.#to.key, this.#stagingKeys);
     this.#staging = staging;
     this.#queue([() => create(staging)]);
     this.#inFlight.add(0, this.#writes);
@@ -247,9 +260,9 @@ export class KeyWriter implements ValueSink {
     const [staging, { deadline, done }] = [this.#staging, this.#to];
     if (staging !== undefined) {
       this.#queue([() => staging.commit(deadline)]);
-      this.#writes = this.#writes.then(async (problem) => {
-        if (problem !== "") await staging.discard();
-        return problem;
+      const writes = this.#writes;
+      this.#writes = writes.finally(async () => {
+        if ((await writes.catch(() => undefined)) !== "") await staging.discard();
       });
     }
     this.#inFlight.add(this.#memory, this.#writes.then(explain).then(done));

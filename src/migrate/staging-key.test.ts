@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { newestClient, type Word } from "../../test/support/engine/harness.ts";
+import { until } from "../../test/support/until.ts";
 import { lowerLimits, withLimits } from "../../test/support/with-limits.ts";
 import { keySlot } from "../protocol/key-slot.ts";
 import { isStagingName } from "../protocol/staging-name.ts";
@@ -111,6 +112,14 @@ for (const [kind, [creation, change]] of Object.entries(values)) {
       assert.deepEqual([action, await isSame(source, store), await otherKeys(store)], ["copied", true, []]);
     });
 }
+
+test("a staging key is discarded if a command rejects", async () => {
+  const store = storeWith("SET k old");
+  const failing: SendCommand = (words) =>
+    words[0] === "RPUSH" ? Promise.reject(new Error("OOM")) : store(words);
+  await assert.rejects(copy(storeWith(values.list![0]), failing), /OOM/);
+  await until(async () => (await otherKeys(store)).length === 0);
+});
 
 test("a followed collection is left to a whole copy if its edit exceeds a part or cannot be completed", async () => {
   using _limits = lowerLimits({ importPartBytes: smallParts.importPartBytes });

@@ -1,4 +1,5 @@
 import { randomBytes } from "node:crypto";
+import { KvorumError } from "../base/errors.ts";
 import { limits } from "../base/limits.ts";
 import { type Reply, ReplyError } from "../protocol/reply.ts";
 import type { RequestArgument } from "../protocol/request-encoder.ts";
@@ -27,19 +28,34 @@ const lost = new ReplyError(
   "ERR its staging key was evicted, deleted or has expired: raise maxmemory if it is reached, then repeat the import",
 );
 
+/** The staging keys of an import that are neither committed nor discarded. */
+export class StagingKeys extends Set<StagingKey> {
+  /** Once this is set, no staging key is written. */
+  isClosed = false;
+
+  /** Discards the keys, because their values will not be completed. */
+  async close(): Promise<void> {
+    this.isClosed = true;
+    await Promise.all([...this].map((staging) => staging.discard()));
+  }
+}
+
 /**
  * A temporary key in which a value is built with several commands before it replaces the real key atomically. It has a TTL
- * from its creation on, so it disappears after an interrupted import. Methods resolve with a reply, which may be an error.
+ * from its creation on, so it disappears even if the import is killed. Methods resolve with a reply, which may be an error.
  */
 export class StagingKey {
   readonly name: Buffer;
-  readonly #ask: SendCommand;
+  readonly #destination: SendCommand;
   readonly #key: Buffer;
+  readonly #open: StagingKeys;
   #removePlaceholder: Words = [];
-  #isRenewing = false;
+  /** Resolves when all commands so far have ended. */
+  #idle: Promise<unknown> = Promise.resolve();
 
-  constructor(ask: SendCommand, key: Buffer) {
-    this.#ask = ask;
+  constructor(ask: SendCommand, key: Buffer, open: StagingKeys = new StagingKeys()) {
+    this.#destination = ask;
+    this.#open = open.add(this);
     this.#key = key;
     const id = randomBytes(stagingIdLength / 2).toString("hex");
     this.name = Buffer.from(stagingNameOf(key.toString("latin1"), id), "latin1");
@@ -83,25 +99,33 @@ export class StagingKey {
     return this.#ask(["RESTORE", this.name, limits.stagingKeyTtlMs, payload]);
   }
 
-  /** Sends a command for the existing key, and renews its TTL. Concurrent commands share one renewal. */
+  /** Sends a command for the existing key, and renews its TTL. */
   async send(words: Words): Promise<Reply> {
-    if (this.#isRenewing) return this.#ask(words);
-    this.#isRenewing = true;
     const renew = ["PEXPIRE", this.name, limits.stagingKeyTtlMs, "XX"];
     const [reply, renewal] = await Promise.all([this.#ask(words), this.#ask(renew)]);
-    this.#isRenewing = false;
     return renewal === 1 ? reply : orLost(renewal);
   }
 
   /** Replaces the real key. `deadline` is its expiry time in Unix milliseconds, or 0 for no TTL. */
   async commit(deadline: number): Promise<Reply> {
     const keys = [this.name, this.#key];
-    return orLost(await this.#ask(["EVAL", commitScript, 2, ...keys, deadline, ...this.#removePlaceholder]));
+    const reply = await this.#ask(["EVAL", commitScript, 2, ...keys, deadline, ...this.#removePlaceholder]);
+    if (reply === 1) this.#open.delete(this);
+    return orLost(reply);
   }
 
-  /** Deletes the key. If that fails, it is left to expire. */
+  /** Deletes the key after the pending commands, which could create it again. If that fails, it is left to expire. */
   async discard(): Promise<void> {
-    await this.#ask(["DEL", this.name]).catch(() => {});
+    await this.#idle;
+    await this.#destination(["DEL", this.name]).catch(() => {});
+    this.#open.delete(this);
+  }
+
+  async #ask(words: Words): Promise<Reply> {
+    if (this.#open.isClosed) throw new KvorumError("ERR", "the import has ended");
+    const reply = this.#destination(words);
+    this.#idle = Promise.allSettled([this.#idle, reply]).then(() => {});
+    return reply;
   }
 }
 

@@ -38,7 +38,7 @@ function heldStore(): SendCommand {
 /** Copies the stream, and resolves with the error and the omissions. */
 async function copy(from: SendCommand, to: SendCommand, isLarge = false, version?: RdbVersion) {
   const [inFlight, report, problems] = [new InFlightWrites(), new ImportReport(), [] as string[]];
-  const writer = new KeyWriter(inFlight, report, version);
+  const writer = new KeyWriter(inFlight, report, { rdbVersion: version });
   writer.setDestination({ ask: to, key, deadline: 0, done: (problem) => problems.push(problem) });
   await readValue(isLarge ? tooLarge : await from(["DUMP", key]), from, key, writer);
   await inFlight.end();

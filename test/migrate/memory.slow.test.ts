@@ -1,9 +1,14 @@
 import assert from "node:assert/strict";
+import { join } from "node:path";
 import { test } from "node:test";
 import { applyEdit } from "../../src/migrate/redis/atomic-edit.ts";
 import { RedisNodes } from "../../src/migrate/redis/redis-nodes.ts";
+import { startKvorum } from "../support/command-line.ts";
 import { redis, startRedis } from "../support/redis-server.ts";
+import { TemporaryFolder } from "../support/temporary-folder.ts";
+import { until } from "../support/until.ts";
 import { Following, Store } from "./following.ts";
+import { importFrom } from "./source-keys.ts";
 
 /** Adds 6 MB to the key `large`. In `command`, `i` is a counter and `text` is a value. */
 function fillLarge(store: Store, command: string): Promise<unknown> {
@@ -29,6 +34,37 @@ test("--follow changes a large hash without room for a copy of it", redis, async
   await from.call("HSET large new 1");
   await following.finishAndVerify();
   assert.doesNotMatch(String(await to.call("INFO commandstats")), /cmdstat_copy/);
+});
+
+test("an import deletes its staging key after OOM and after Ctrl-C", redis, async () => {
+  using folder = new TemporaryFolder();
+  await using source = await startRedis("--dir", folder.path);
+  await using destination = await startRedis();
+  using from = new Store(source);
+  using to = new Store(destination);
+  await fillLarge(from, "'RPUSH', 'large', text");
+  await from.call("SAVE");
+  await fillLarge(to, "'LPUSH', 'large', text");
+  await limitMemory(to);
+  const file = join(folder.path, "dump.rdb");
+  for (const name of [file, `redis://${from.address}`]) {
+    const { code, stderr } = await importFrom(name, destination.port);
+    assert.match(stderr, /OOM .*needs room for both its old and its new value/);
+    assert.deepEqual([code, String(await to.call("KEYS *"))], [1, "large"]);
+  }
+
+  // The pause holds the script that creates the staging key until the import has been interrupted.
+  await to.run("CONFIG SET maxmemory 0", "CLIENT PAUSE 60000 WRITE");
+  const running = startKvorum(["import", `redis://${from.address}`, "-c", to.address]);
+  await using _stop = { [Symbol.asyncDispose]: () => running.kill() };
+  await until(async () => String(await to.call("CLIENT LIST")).includes("cmd=eval "));
+  await to.call("CONFIG RESETSTAT");
+  running.process.kill("SIGINT");
+  await until(async () => String(await from.call("INFO clients")).includes("connected_clients:1\r"));
+  await to.call("CLIENT UNPAUSE");
+  assert.match((await running.ended).stderr, /interrupted/);
+  assert.match(String(await to.call("INFO commandstats")), /cmdstat_del:/);
+  assert.equal(String(await to.call("KEYS *")), "large");
 });
 
 test("Redis executes no command of an edit if one is denied or unknown", redis, async () => {

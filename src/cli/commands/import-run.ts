@@ -41,11 +41,12 @@ export async function runImport(name: string, options: ImportOptions): Promise<v
   const control = options.isFollowing ? new FollowConsole(options.finishFile, options.asJson) : undefined;
   let reason: string | undefined;
   const interruption = new Interruption(() => {
-    reason = isVerifying
+    const message = isVerifying
       ? "interrupted"
       : "interrupted: the copied keys are kept; run the same command again to continue";
-    source.close(reason);
-    cluster.destroy(reason);
+    reason = message;
+    source.close(message);
+    void cluster.discardStagingKeys().then(() => cluster.destroy(message));
   });
   const startMs = performance.now();
   try {
@@ -62,6 +63,7 @@ export async function runImport(name: string, options: ImportOptions): Promise<v
     control?.stop();
     interruption.stop();
     source.close("the import is over");
+    await cluster.discardStagingKeys();
     await cluster.close();
   }
   await printReport(report, options, (performance.now() - startMs) / 1_000);

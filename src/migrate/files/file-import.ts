@@ -46,7 +46,9 @@ export class FileImport implements Source {
     await requireDatabase(cluster, Math.max(0, ...check.databases));
     if (isMirror && check.keys === 0) throw refusalToEmpty();
     const inFlight = new InFlightWrites();
-    const copy = new FileCopy((db, words) => cluster.ask(db, words), report, inFlight);
+    const copy = new FileCopy((db, words) => cluster.ask(db, words), report, inFlight, {
+      stagingKeys: cluster.stagingKeys,
+    });
     await this.#read("copying", copy, inFlight);
     if (!skipsFunctions) await new LibraryTransfer(this.#parts).copy(copy.libraries);
     if (!isMirror) return;

@@ -8,7 +8,7 @@ import { checkDatabase } from "../databases.ts";
 import { Fingerprint, hashOfName } from "../fingerprint.ts";
 import type { InFlightWrites } from "../in-flight-writes.ts";
 import { type Group, valueBytesMax } from "../key-pages.ts";
-import { KeyWriter } from "../key-writer.ts";
+import { KeyWriter, type WriterOptions } from "../key-writer.ts";
 import type { ImportReport } from "../report.ts";
 import type { SourceParts } from "../source.ts";
 
@@ -50,8 +50,8 @@ export class FileCopy extends KeyWriter implements FileSink {
   readonly #call: Call;
   readonly #report: ImportReport;
 
-  constructor(call: Call, report: ImportReport, inFlight: InFlightWrites) {
-    super(inFlight, report);
+  constructor(call: Call, report: ImportReport, inFlight: InFlightWrites, options?: WriterOptions) {
+    super(inFlight, report, options);
     this.#call = call;
     this.#report = report;
   }

@@ -286,7 +286,7 @@ export class KeyTransfer {
     }
     let problem = "";
     const inFlight = new InFlightWrites();
-    const writer = new KeyWriter(inFlight, this.#parts.report, rdbVersion);
+    const writer = new KeyWriter(inFlight, this.#parts.report, this.#parts.cluster);
     writer.setDestination({
       ask,
       key,
@@ -297,7 +297,9 @@ export class KeyTransfer {
       const payload = isTooLarge(dump) ? await dumpIfIdempotent(source, key) : undefined;
       await readValue(payload ?? dump, source, key, writer, () => inFlight.waitForCapacity());
     } catch (error) {
-      writer.abort(problemOf(error));
+      writer.abort(String(error));
+      await inFlight.end();
+      return problemOf(error);
     }
     await inFlight.end();
     return problem;
