@@ -12,7 +12,10 @@ import { RdbInput, readLength, readText, type Steps } from "./input.ts";
 import { skipKeyMetadata, skipModule } from "./module-parts.ts";
 import { readValue } from "./read-value.ts";
 import { skipSlotImport } from "./skip-value.ts";
+import { noValueSink } from "./value.ts";
 import { redis8Version, valkeyVersion } from "./version.ts";
+
+type KeyFilter = (bytes: Buffer, from: number, to: number) => boolean;
 
 /**
  * Streaming parser for an RDB file that arrives in chunks of any size:
@@ -36,15 +39,17 @@ export class RdbReader {
   /**
    * String values longer than `stringBytesMax` are skipped without buffering and reported to `sink.unknown`.
    * Set `isPreamble` for the RDB preamble of an AOF file, where commands may follow the checksum.
+   * The keys for which `omits` returns true do not reach the sink.
    */
   constructor(
     sink: FileSink,
     stringBytesMax: number = Number.POSITIVE_INFINITY,
     isPreamble: boolean = false,
+    omits: KeyFilter = () => false,
   ) {
     this.#isPreamble = isPreamble;
     this.#input.stringBytesMax = stringBytesMax;
-    this.#steps = this.#read(sink);
+    this.#steps = this.#read(sink, omits);
   }
 
   /** Whether the end of the RDB data has been reached. */
@@ -92,7 +97,7 @@ export class RdbReader {
     this.#summed = this.#input.at;
   }
 
-  *#read(sink: FileSink): Steps {
+  *#read(sink: FileSink, omits: KeyFilter): Steps {
     const input = this.#input;
     const version = yield* readHead(input);
     const metadata: KeyMetadata = { db: 0, deadline: 0, idleSeconds: -1, frequency: -1 };
@@ -105,8 +110,10 @@ export class RdbReader {
         continue;
       }
       yield* readText(input, input.first);
-      sink.key(metadata, input.first.bytes, input.first.from, input.first.to);
-      yield* readValue(input, type, sink);
+      const { bytes, from, to } = input.first;
+      const isOmitted = omits(bytes, from, to);
+      if (!isOmitted) sink.key(metadata, bytes, from, to);
+      yield* readValue(input, type, isOmitted ? noValueSink : sink);
       metadata.deadline = 0;
       metadata.idleSeconds = -1;
       metadata.frequency = -1;

@@ -120,6 +120,17 @@ export interface ConsumerValue {
 /** A sink that discards a stream. */
 export const noStreamSink: StreamSink = { entry() {}, end() {} };
 
+/** A sink that discards a value. */
+export const noValueSink: ValueSink = {
+  begin() {},
+  item() {},
+  field() {},
+  value() {},
+  member() {},
+  end() {},
+  unknown() {},
+};
+
 /** RDB type codes, which identify a value's type and encoding. */
 export const valueTypes = {
   string: 0,

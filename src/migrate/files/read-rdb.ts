@@ -2,6 +2,7 @@ import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { withFile } from "../../log/file-helpers.ts";
 import { systemDisk } from "../../platform/disk/disk-system.ts";
+import { isStagingName } from "../../protocol/staging-name.ts";
 import type { FileSink } from "../../rdb/file.ts";
 import { RdbReader } from "../../rdb/read-file.ts";
 
@@ -30,7 +31,13 @@ export function readRdb(
   };
   return withFile(systemDisk, path, { mode: "read" }, async (input) => {
     const size = await input.size();
-    const reader = new RdbReader(sink, limits.stringBytesMax, isPreamble);
+    // The commands of an AOF may complete and rename a staging key of its preamble.
+    const reader = new RdbReader(
+      sink,
+      limits.stringBytesMax,
+      isPreamble,
+      isPreamble ? undefined : isStagingName,
+    );
     const piece = Buffer.alloc(readBytes);
     for (let at = 0; at < size && !(isPreamble && reader.isDone); ) {
       const count = await input.read(piece, 0, readBytes, at);

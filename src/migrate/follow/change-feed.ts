@@ -2,6 +2,7 @@ import { KvorumError } from "../../base/errors.ts";
 import type { Connection } from "../../client/connection/connection.ts";
 import { systemClock } from "../../platform/clock.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
+import { isStagingName } from "../../protocol/staging-name.ts";
 import { visible } from "../../remote/escape.ts";
 import { silenceMs } from "../cluster-keys.ts";
 import { primaryIn } from "../redis/info.ts";
@@ -88,7 +89,7 @@ export class ChangeFeed {
     if (keys === null) this.fail("the source invalidated all keys, as after FLUSHDB or an election");
     for (const key of (keys ?? []) as readonly Buffer[]) {
       const name = nameOf(key);
-      this.pending.add(name);
+      if (!isStagingName(key, 0, key.length)) this.pending.add(name);
       this.onChange?.(name);
     }
     if (this.pending.usage > 1) this.fail("keys change faster than they can be copied");
