@@ -21,7 +21,10 @@ export async function shardsOf(call: Call, name: string): Promise<readonly Shard
   const status = await call(0, ["KVORUM", "STATUS"]);
   if (!(status instanceof ReplyError)) return JSON.parse(String(replyFieldsOf(status).shards ?? "[]"));
   if (!isShardedIn(String(await call(0, ["INFO", "server"])))) return [];
-  throw new KvorumError("ERR", `${name} has shards, which need KVORUM STATUS to be found: ${status.message}`);
+  throw new KvorumError(
+    "ERR",
+    `${name} has shards, which need KVORUM STATUS to be found: ${status.message}; allow +kvorum|status`,
+  );
 }
 
 /** Sends a command to a shard's leader, or to another member if that is down. Rejects on an error reply. */

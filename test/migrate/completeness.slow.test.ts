@@ -123,7 +123,7 @@ test("leases of a kvorum become TTLs, and import and export say so", async () =>
   equal(Number(await ours.call("LEASE", "GRANT", 1_000)) > token + 1_000_000, true);
   const file = join(folder.path, "dump.rdb");
   const exported = await runKvorum(["export", file, "-c", `127.0.0.1:${source.port}`]);
-  match(exported.stderr, /^not exported: the leases of 1 key,.*\nnot exported: the users shop/);
+  match(exported.stderr, /^not exported: the leases of 1 key,.*\nnot exported: the user "shop": /);
   await ours.flushall();
   await importFrom(file, target.port);
   equal((await ours.ttl("lock")) > 400, true);

@@ -207,7 +207,7 @@ test("a destination without the JSON type gets the other keys", redis, async () 
   await client.set("string", "text");
   const { code, stdout, stderr } = await importFrom(`redis://127.0.0.1:${origin.port}`, target.port);
   assert.match(stderr, /^the destination has no JSON type: load the JSON module .*, 3 keys/);
-  assert.match(stdout + stderr, /copied 1 keys/);
+  assert.match(stdout + stderr, /copied 1 key/);
   assert.equal(code, 1);
 });
 

@@ -34,7 +34,7 @@ test("an etcd with TLS, certificates for clients and a password", etcd, async ()
   const certificates = ["--cacert", cert, "--cert", cert, "--key", key];
   const environment = { KVORUM_SOURCE_PASSWORD: "two words" };
   const copied = await runKvorum([...words, ...certificates], { environment });
-  match(copied.stdout, /^copied 1 keys/, copied.stderr);
+  match(copied.stdout, /^copied 1 key/, copied.stderr);
   const refused = async (...args: readonly string[]): Promise<string> =>
     (await runKvorum(args)).stderr.replaceAll(/127\.0\.0\.1:\d+|localhost:\d+/g, "HOST");
   match(await refused(...words, ...certificates), /^kvorum: HOST requires a user .*KVORUM_SOURCE_PASSWORD/);

@@ -50,7 +50,7 @@ test("functions round-trip through a file that Redis 7 loads", redis, async () =
   assert.match(missing.stderr, /^functions missing in the cluster, 1 library: greetings\n/);
   assert.equal((await importFrom(file, origin.port)).stderr, "");
   assert.equal(await client.call("FCALL", "greet", 0), "hello");
-  assert.equal((await importFrom(file, origin.port, "--verify")).stdout, "1 keys are the same\n");
+  assert.equal((await importFrom(file, origin.port, "--verify")).stdout, "1 key is the same\n");
   await client.call("FUNCTION", "LOAD", "REPLACE", code.replace("hello", "bye"));
   const other = await importFrom(file, origin.port, "--verify");
   assert.match(other.stderr, /^functions with other code in the cluster, 1 library: greetings\n/);
@@ -67,7 +67,7 @@ test("fields with a TTL round-trip through a file for later Redis releases", asy
   const { stdout } = await exportTo(file, origin.port, "--json");
   assert.deepEqual(JSON.parse(stdout), { file, keys: 1, redisSince: "7.4" });
   const verified = await importFrom(file, origin.port, "--verify");
-  assert.deepEqual([verified.stdout, verified.stderr], ["1 keys are the same\n", ""]);
+  assert.deepEqual([verified.stdout, verified.stderr], ["1 key is the same\n", ""]);
 });
 
 test("streams with groups round-trip through a file that Redis 7 loads", redis, async () => {
@@ -89,7 +89,7 @@ test("streams with groups round-trip through a file that Redis 7 loads", redis, 
     await client.flushall();
     assert.equal((await importFrom(source, origin.port)).stderr, "");
     assert.deepEqual(await client.xpending("s", "g"), pending);
-    assert.equal((await importFrom(source, origin.port, "--verify")).stdout, "1 keys are the same\n");
+    assert.equal((await importFrom(source, origin.port, "--verify")).stdout, "1 key is the same\n");
     await client.xack("s", "g", "1-1");
     assert.match((await importFrom(source, origin.port, "--verify")).stderr, /another value/);
   }
@@ -107,7 +107,12 @@ test("an export needs only SYNC and INFO, names a missing permission, and omits 
   assert.match(denied.stderr, /^kvorum: \S+ refuses SYNC: NOPERM .*needs the permission \+sync/);
   assert.deepEqual([denied.code, readdirSync(folder.path)], [1, []]);
   await client.acl("SETUSER", "reader", "-@all", "+info", "+sync");
-  assert.match((await exportTo(file, origin.port, ...login)).stdout, /: 1 keys/);
+  await client.call("LEASE", "GRANT", 500_000);
+  for (const rule of ["+info", "+etcd|leases"]) {
+    await client.acl("SETUSER", "reader", rule);
+    const { stdout, stderr } = await exportTo(file, origin.port, "--force", ...login);
+    assert.deepEqual([stdout, stderr], [`${file}: 1 key, for Redis 5.0 and later\n`, ""]);
+  }
 });
 
 /** Forwards connections to a port, and awaits `onReply` before each chunk of a reply. If that resolves with false, it disconnects. */

@@ -45,7 +45,7 @@ pairTest(
     await terminal.sees(/press Enter.*caught up, but the finish will delete 1 key/s);
     await terminal.type("delete\r", /caught up: 0 keys pending, lag 0.0 s/);
     assert.equal(await ours.call("EXISTS extra"), 0);
-    await terminal.type("\r", /copied 1 keys/);
+    await terminal.type("\r", /copied 1 key/);
     assert.equal((await terminal.ended).code, 0);
   },
   script.skip,

@@ -219,6 +219,6 @@ test("each key of a Redis cluster comes from its node", redis, async () => {
   const { stdout, stderr } = await importFrom(url, target.port, "--verify");
   assert.deepEqual(
     [stdout, stderr],
-    ["501 keys are the same, 1 differ\n", 'only in the cluster, 1 key: "new"\n'],
+    ["501 keys are the same, 1 differs\n", 'only in the cluster, 1 key: "new"\n'],
   );
 });

@@ -52,7 +52,7 @@ test("a single database is imported over TLS and with a password", redis, async 
   assert.match((await runKvorum(words.slice(0, 4))).stderr, /self.signed certificate.*--cacert FILE/);
   const { code, stdout, stderr } = await runKvorum(words, { environment });
   assert.deepEqual([code, stderr], [0, ""]);
-  assert.match(stdout, /^copied 1 keys in/);
+  assert.match(stdout, /^copied 1 key in/);
   await using ours = connect(target.port, 3);
   assert.deepEqual([await ours.keys("*"), await ours.get("greeting")], [["greeting"], "hello"]);
 });

@@ -65,7 +65,7 @@ test("an import copies every option of a definition, and a verification compares
   assert.match(await imported(`${url}/1`, target), /^0 /);
   assert.equal(await target.indexNames(), "");
 
-  assert.match(await imported(url, target), /^0 copied 1 keys.*\nsearch indexes created: h.+, j\n$/);
+  assert.match(await imported(url, target), /^0 copied 1 key.*\nsearch indexes created: h.+, j\n$/);
   for (const name of ["h\xff", "j"]) {
     const describe = async (node: Node): Promise<unknown> => {
       const { index_definition, attributes, stopwords_list, num_docs } = replyFieldsOf(
@@ -75,7 +75,7 @@ test("an import copies every option of a definition, and a verification compares
     };
     assert.deepEqual(await describe(target), await describe(source));
   }
-  assert.equal(await imported(url, target, "--verify"), "0 1 keys are the same\n");
+  assert.equal(await imported(url, target, "--verify"), "0 1 key is the same\n");
   assert.match(await imported(url, target, "--json"), /^0 .*"indexes":\[\]/);
 });
 

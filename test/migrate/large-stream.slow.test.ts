@@ -73,7 +73,7 @@ test(
       await ours.flushall();
       assert.equal((await importFrom(from, target.port)).stderr, "");
       assert.deepEqual(await stateOf(ours), wanted);
-      assert.equal((await importFrom(from, target.port, "--verify")).stdout, "1 keys are the same\n");
+      assert.equal((await importFrom(from, target.port, "--verify")).stdout, "1 key is the same\n");
     }
     assert.equal((await runKvorum(["export", file, "--force", "-c", `127.0.0.1:${target.port}`])).stderr, "");
     await theirs.call("DEBUG", "RELOAD", "NOSAVE");
@@ -123,7 +123,7 @@ test("entries that are too long for a normal part or page are still copied", red
   const file = join(folder.path, "dump.rdb");
   assert.equal((await runKvorum(["export", file, "-c", `127.0.0.1:${target.port}`])).stderr, "");
   for (const from of [url, file])
-    assert.equal((await importFrom(from, target.port, "--verify")).stdout, "1 keys are the same\n");
+    assert.equal((await importFrom(from, target.port, "--verify")).stdout, "1 key is the same\n");
 });
 
 test("reading a stream finishes while consumers work, and never returns half of a deleted stream", async () => {

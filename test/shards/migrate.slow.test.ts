@@ -11,6 +11,7 @@ import { RawClient } from "../support/server/raw-client.ts";
 import { callAt, callOwner, outputOf, runAt, untilSettled } from "../support/sharded-tools.ts";
 import { keysInSlots, ShardedCluster } from "../support/shards.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
+import { until } from "../support/until.ts";
 
 const low = keysInSlots(0, 8_191, 100);
 const high = keysInSlots(8_192, 16_383, 100);
@@ -140,3 +141,51 @@ for (const redirect of ["forward", "moved"])
     assert.match(output, /^copied 3 keys in \S+ s\n$/);
     for (const [id, { replica }] of cluster.nodes) assert.ok(replica.store.revision > revision, id);
   });
+
+for (const redirect of ["forward", "moved"])
+  test(`the documented permissions suffice for an export of shards with redirect ${redirect}`, async () => {
+    using folder = new TemporaryFolder();
+    await using cluster = await startShards(redirect);
+    for (const key of [low[0]!, high[0]!]) await callOwner(cluster, "SET", key, "1");
+    await callAt(cluster, "n1", "ACL", "SETUSER", "reader", "on", ">pw", "+sync", "+info", "+kvorum|status");
+    await until(async () => (await callAt(cluster, "n1.1", "AUTH", "reader", "pw")) === "OK");
+    const file = join(folder.path, "dump.rdb");
+    const { stdout, stderr } = await runAt(
+      cluster,
+      "n1",
+      "export",
+      file,
+      "--user",
+      "reader",
+      "--password",
+      "pw",
+    );
+    assert.deepEqual([stdout, stderr], [`${file}: 2 keys, for Redis 5.0 and later\n`, ""]);
+  });
+
+test("an export from a follower has each moving element once", async () => {
+  using folder = new TemporaryFolder();
+  await using cluster = await ShardedCluster.start(3);
+  const leader = await cluster.leaderOf(0);
+  const follower = cluster.idsOf(0).find((id) => id !== leader)!;
+  const client = await cluster.client(leader);
+  using _close = { [Symbol.dispose]: () => void client.socket.destroy() };
+  // The file has many chunks, and each round moves an element between every two neighboring lists.
+  const [lists, items] = [low, elements.slice(0, 5_000)];
+  for (const [i, key] of lists.entries())
+    await client.call("RPUSH", key, ...items.slice(i * 50, i * 50 + 50));
+  const rotate =
+    "for i = 1, #KEYS do redis.call('LMOVE', KEYS[i], KEYS[i % #KEYS + 1], 'LEFT', 'RIGHT') end return 1";
+  const file = join(folder.path, "dump.rdb");
+  let isExporting = true;
+  const exported = runAt(cluster, follower, "export", file).finally(() => (isExporting = false));
+  while (isExporting) assert.equal(await client.call("EVAL", rotate, lists.length, ...lists), 1);
+  outputOf(await exported);
+  assert.match(String(await callAt(cluster, follower, "INFO", "commandstats")), /cmdstat_sync:/);
+
+  await client.call("FLUSHALL");
+  outputOf(await runAt(cluster, leader, "import", file));
+  const found: string[] = [];
+  for (const key of lists) found.push(...((await client.call("LRANGE", key, 0, -1)) as Buffer[]).map(String));
+  assert.deepEqual(found.sort(), items.toSorted());
+});

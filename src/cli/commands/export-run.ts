@@ -5,6 +5,7 @@ import type { ServerKind } from "../../migrate/files/export-sink.ts";
 import { FileCheck } from "../../migrate/files/file-sinks.ts";
 import { readRdb } from "../../migrate/files/read-rdb.ts";
 import { type Exported, writeRdb } from "../../migrate/files/write-rdb.ts";
+import { formatKeyCount } from "../../migrate/report.ts";
 import { systemDisk } from "../../platform/disk/disk-system.ts";
 import { visible } from "../../remote/escape.ts";
 import type { Target } from "../../remote/target.ts";
@@ -68,6 +69,6 @@ export async function runExport(
         ...(needsBloom && { needsBloom }),
         ...(omitted.length > 0 && { omitted }),
       })
-    : `${file}: ${keys} keys, for ${server === "redis" ? "Redis" : "Valkey"} ${since} and later${modules.length > 0 ? `, with ${modules.join(" and ")}` : ""}`;
+    : `${file}: ${formatKeyCount(keys)}, for ${server === "redis" ? "Redis" : "Valkey"} ${since} and later${modules.length > 0 ? `, with ${modules.join(" and ")}` : ""}`;
   await write(process.stdout, `${text}\n`);
 }

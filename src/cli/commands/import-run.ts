@@ -3,7 +3,7 @@ import { DestinationKeys } from "../../migrate/destination-keys.ts";
 import { watchingEvictions } from "../../migrate/evictions.ts";
 import { openSource } from "../../migrate/open-source.ts";
 import type { SourceOptions } from "../../migrate/redis/redis-source.ts";
-import { ImportReport } from "../../migrate/report.ts";
+import { formatKeyCount, ImportReport } from "../../migrate/report.ts";
 import { visible } from "../../remote/escape.ts";
 import type { Target } from "../../remote/target.ts";
 import { ReportedError } from "../failure.ts";
@@ -104,19 +104,20 @@ async function printReport(report: ImportReport, options: ImportOptions, seconds
 
 function compared({ same, problemCount, skipped }: ImportReport): string {
   const different = problemCount + skipped.length;
-  return different === 0 ? `${same} keys are the same` : `${same} keys are the same, ${different} differ`;
+  const equal = `${formatKeyCount(same)} ${same === 1 ? "is" : "are"} the same`;
+  return different === 0 ? equal : `${equal}, ${different} ${different === 1 ? "differs" : "differ"}`;
 }
 
 function summary(report: ImportReport, seconds: number, isFollowing: boolean): string {
   const { copied, again, same, removed, expired, problemCount, skipped } = report;
-  const parts = [`copied ${copied} keys in ${seconds.toFixed(1)} s`];
-  if (same > 0) parts.push(`${same} were there already`);
+  const parts = [`copied ${formatKeyCount(copied)} in ${seconds.toFixed(1)} s`];
+  if (same > 0) parts.push(`${same} ${same === 1 ? "was" : "were"} there already`);
   if (again > 0)
     parts.push(
       `${again} ${isFollowing ? "copied after they were created or changed" : "copied again after they changed"}`,
     );
   if (removed > 0) parts.push(`${removed} removed because they are not in the source`);
-  if (expired > 0) parts.push(`${expired} have expired`);
+  if (expired > 0) parts.push(`${expired} ${expired === 1 ? "has" : "have"} expired`);
   if (problemCount + skipped.length > 0) parts.push(`${problemCount + skipped.length} not copied`);
   return parts.join("; ");
 }

@@ -6,8 +6,10 @@ import { omittedField, omittedIndexes } from "../../rdb/file.ts";
 import { RdbReader } from "../../rdb/read-file.ts";
 import { valueTypes } from "../../rdb/value.ts";
 import { type RdbVersion, redis7Version, valkeyVersion } from "../../rdb/version.ts";
+import { quoted } from "../../remote/escape.ts";
 import type { Target } from "../../remote/target.ts";
-import { type ClusterKeys, isUnsupported } from "../cluster-keys.ts";
+import type { ClusterKeys } from "../cluster-keys.ts";
+import { problemOf } from "../compare.ts";
 import { totalOf } from "../databases.ts";
 import { indexNamesOf } from "../indexes/transfer.ts";
 import { databasesIn, isKvorumIn } from "../redis/info.ts";
@@ -89,18 +91,23 @@ function oldestRelease(server: ServerKind, version: RdbVersion, types: ReadonlyS
   return hasModules ? "6.0" : "5.0";
 }
 
-/** Describes the cluster's leases and users, which an RDB file cannot store. */
+/** Describes the cluster's leases and users, which an RDB file cannot store, as far as the user may list them. */
 async function omissionsOf(cluster: ClusterKeys, databases: readonly number[]): Promise<string[]> {
-  const { keys, problem } = await SourceLeases.read((db, words) => cluster.call(db, words), databases);
-  const omitted = problem === "" ? [] : [problem];
+  const omitted: string[] = [];
+  const { keys } = await SourceLeases.read((db, words) => cluster.call(db, words), databases).catch(
+    (error: unknown) => {
+      if (!problemOf(error).startsWith("NOPERM")) throw error;
+      return new SourceLeases();
+    },
+  );
   if (keys.length > 0)
     omitted.push(`the leases of ${formatKeyCount(keys.length)}, whose remaining time becomes a TTL`);
   const reply = await cluster.call(0, ["ACL", "USERS"]);
-  if (reply instanceof ReplyError) {
-    if (!isUnsupported(reply)) omitted.push("the users: an RDB file cannot hold them");
-    return omitted;
-  }
-  const users = (reply as readonly Buffer[]).map(String).filter((name) => name !== "default");
-  if (users.length > 0) omitted.push(`the users ${users.join(", ")}: an RDB file cannot hold them`);
+  const names = reply instanceof ReplyError ? [] : (reply as readonly Buffer[]);
+  const users = names.filter((name) => String(name) !== "default").map((name) => quoted(name));
+  if (users.length > 0)
+    omitted.push(
+      `the ${users.length === 1 ? "user" : "users"} ${users.join(", ")}: an RDB file cannot hold users`,
+    );
   return omitted;
 }
