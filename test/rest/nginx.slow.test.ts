@@ -90,4 +90,6 @@ test("nginx never repeats a request that a member has received, whatever its met
     received,
     methods.map((method) => `${method} /incr/a%2Fb?_token=x`),
   );
+  await fetch(`${proxy.url}/ping`, { method: "POST", headers: { "x-original-method": "PUT" } });
+  assert.equal(received.at(-1), "POST /ping", "a client cannot choose the method with the internal header");
 });

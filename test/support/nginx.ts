@@ -36,7 +36,7 @@ export class Nginx extends LoggedProcess {
         return server === undefined ? "" : `server ${server}${rest}`;
       })
       .replace("listen 8080;", `listen 127.0.0.1:${port};`)
-      .replaceAll("127.0.0.1:8078", `127.0.0.1:${await reservePort()}`)
+      .replaceAll(/\b8078\b/g, String(await reservePort()))
       .replace("http://kvorum", `${scheme}://kvorum`);
     writeFileSync(
       join(folder.path, "nginx.conf"),
