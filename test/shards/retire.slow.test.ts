@@ -40,7 +40,7 @@ test("the only founder is retired and used again, and a missing voter is reporte
   assert.match((await cluster.run("shard", "list")).stdout, /Machines without members: n2\./);
   assert.match(
     await rebalance("--drain", "n1"),
-    /n1 will stop serving at .*:7000.*Open connections close.*2 members were moved/s,
+    /n1 will stop serving at .*:7000.*Open connections close.*without --replica-of, it then forwards.*2 members were moved/s,
   );
   await cluster.machines.get("n1")!.sees(/n1 is retired/, "stderr");
   assert.equal(existsSync(join(cluster.directoryOf("n1"), "identity.json")), false);

@@ -159,7 +159,7 @@ function rebalance(options: Options): Promise<void> {
       if (machines.includes(id))
         await write(
           process.stderr,
-          `${id} will stop serving at ${address}: remove that address from your clients. Open connections close during the drain, and may get MOVED before that. If ${id} runs with kvorum start, it then forwards new connections to a member with the same password and TLS settings\n`,
+          `${id} will stop serving at ${address}: remove that address from your clients. Open connections close during the drain, and may get MOVED before that. If ${id} runs with kvorum start and without --replica-of, it then forwards new connections to a member with the same password and TLS settings\n`,
         );
     const ended = await followOperation(client, operation);
     if (ended.state === "done") await checkRebalanced(client, machinesOf(ended.drained), voters);
