@@ -14,9 +14,9 @@ import { readSnapshotMeta } from "../log/snapshots/snapshot-file.ts";
 import type { FileSource } from "../platform/disk/disk.ts";
 import { isS3Code } from "../platform/s3/errors.ts";
 import { chooseCluster, clusterIdInName, oldestFirst, type StoredCluster } from "./clusters.ts";
-import { refuseIfDiverged } from "./copies.ts";
 import { formatOf } from "./format.ts";
 import type { BackupLocation } from "./locate.ts";
+import { findDivergence, isOfCopy } from "./series.ts";
 
 interface UnreadableBackup {
   readonly file: string;
@@ -60,23 +60,25 @@ export async function chooseBackups(
   clusterId?: string,
 ): Promise<string[]> {
   if (location.files === undefined && clusterId === undefined) return [location.path];
-  return newestBackups(location.path, chooseCluster(await readClusters(location), clusterId), report);
+  return newestBackups(location, chooseCluster(await readClusters(location), clusterId), report);
 }
 
 /**
  * Returns a cluster's newest backup, or its newest complete set of shards, which is described to `report`. Rejects
- * with `KvorumError` if there is none, or if an unreadable backup may be newer: falling back to an older one would
- * lose writes unnoticed.
+ * with `KvorumError` if there is none, if two series have diverged, or if an unreadable backup may be newer: falling
+ * back to an older one would lose writes unnoticed.
  */
 export async function newestBackups(
-  path: string,
+  location: BackupLocation,
   { backups, unreadable }: BackedUpCluster,
   report: (lines: string[]) => Promise<void>,
 ): Promise<string[]> {
+  const { path } = location;
+  const divergence = await findDivergence(location, backups);
+  if (divergence !== undefined) throw new KvorumError("ERR", divergence);
   const set = newestSet(backups);
   for (const one of unreadable) refuseIfNewer(one, set);
   if (set === undefined) throw incomplete(path, backups);
-  for (const one of set) refuseIfDiverged(one, backups);
   const lines = set.map(({ file, meta }) => {
     const role = set.length === 1 ? `the newest backup of ${backups.length} in ${path}` : shardText(meta);
     return `using ${basename(file)}, taken ${new Date(meta.createdWallMs).toISOString()}: ${role}`;
@@ -85,6 +87,11 @@ export async function newestBackups(
   if (skipped !== undefined)
     lines.push(
       `warning: ${basename(skipped.file)} is newer, but is not part of a complete set: backups of other shards are missing`,
+    );
+  // An original that has written no file since it was copied cannot be told from a directory that was moved.
+  if (set.some(isOfCopy) && !backups.every(isOfCopy))
+    lines.push(
+      "warning: backups named copy-* are from a data directory that was moved or copied; to restore the original of a copy, move them elsewhere",
     );
   await report(lines);
   return set.map(({ file }) => file);

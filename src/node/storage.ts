@@ -5,8 +5,9 @@ import { Engine } from "../engine/engine.ts";
 import { PagePool } from "../engine/storage/memory/pages.ts";
 import { engineVersionMax } from "../engine/version.ts";
 import { DataDirectory } from "../log/directory/data-directory.ts";
-import { outdatedCopyText } from "../log/directory/identity.ts";
+import { isNewCopy, outdatedCopyText } from "../log/directory/identity.ts";
 import { PeerBoots } from "../log/directory/peer-boots.ts";
+import { writerIdOf } from "../log/snapshots/backup-name.ts";
 import { LivenessThread } from "../peers/liveness/liveness-thread.ts";
 import type { PeerNetwork, RequestHandler } from "../peers/network.ts";
 import { stayAwake } from "../platform/awake.ts";
@@ -53,8 +54,8 @@ export interface Storage {
   readonly history: () => LogHistory | undefined;
   /** Returns the cluster id, or "" if there is none or it is not known yet. */
   readonly clusterId: () => string;
-  /** See `Identity.copyId`. */
-  readonly copyId?: string | undefined;
+  /** Returns the result of `writerIdOf`, which is final once there is a `history`. */
+  readonly writerId: () => string;
   readonly wasFoundedAlone?: boolean;
   /** Whether the node is part of a cluster, as far as that is known before its log is read. */
   readonly hasOtherMembers?: boolean;
@@ -134,6 +135,7 @@ function inMemory(config: NodeConfig, { platform, logger, tls, answerShards }: S
     clusterId: () => network?.self.cluster ?? "",
     joinedAt: () => undefined,
     history: () => undefined,
+    writerId: () => config.id,
     isNew: true,
     isFirstStart: true,
     async listen(_clientPort, others) {
@@ -176,6 +178,10 @@ async function durable(
     await directory.close();
     throw new KvorumError("ERR", outdatedCopyText(config.data));
   }
+  if (config.backups !== undefined && isNewCopy(directory.identity))
+    logger.error(
+      `${config.data} was copied or moved, so its backups start a new series, copy-${directory.identity.copyId}-*. It no longer prunes ${config.id}-* or other copy-*~${config.id}-* files in ${config.backups.directory} and its folder "log". If the directory was moved, delete them when you no longer need them; if it was copied, give it another backup-dir`,
+    );
   const boots = await PeerBoots.open(directory.disk, config.data);
   const removed = (reason: string, removal: Removal): void =>
     endedBy({ reason, startsAgain: false, removal });
@@ -243,7 +249,7 @@ async function durable(
     network: link.network,
     history: () => durable.history,
     clusterId: () => (directory.identity.isUnbound ? "" : directory.identity.clusterId),
-    copyId: directory.identity.copyId,
+    writerId: () => writerIdOf(config.id, directory.identity),
     wasFoundedAlone,
     hasOtherMembers:
       !wasFoundedAlone || (directory.snapshots.newest()?.configuration?.members.length ?? 1) > 1,

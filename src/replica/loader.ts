@@ -106,6 +106,7 @@ export class Loader {
     });
     await directory.snapshots.fallBackTo(base);
     this.log = log;
+    await directory.recordFork(log.lastIndex);
     await bootstrap(directory, log, first);
     const onAccessProgress = this.#phase("reading key accesses from the log", 0.6, 0.6);
     await loadLoggedAccesses(this.#engine, log, base.index, this.#clock, onAccessProgress);

@@ -1,57 +1,116 @@
 import assert from "node:assert/strict";
-import { cpSync, existsSync, readdirSync, renameSync } from "node:fs";
+import { cpSync, existsSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";
 import { test } from "node:test";
-import { locateBackups } from "../../src/backups/locate.ts";
-import { chooseBackups } from "../../src/backups/newest.ts";
-import { readArchiveHistories } from "../../src/backups/replay/archive-history.ts";
+import { KvClient } from "../../src/client/api/client.ts";
 import { startNode } from "../../src/node/index.ts";
+import { runKvorum } from "../support/command-line.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { until } from "../support/until.ts";
 
-test("a copy of a data directory keeps its backups apart from those of the original", async () => {
-  using folder = new TemporaryFolder();
-  const pathOf = (name: string): string => join(folder.path, name);
-  const backupDir = pathOf("backups");
-  const filesIn = (path: string, end: string): string[] =>
-    existsSync(path) ? readdirSync(path).filter((name) => name.endsWith(end)) : [];
-  const backups = (): string[] => filesIn(backupDir, ".kvorum");
-  const all = (): string[] => [...backups(), ...filesIn(join(backupDir, "log"), ".kvlog")];
-  const newest = async (): Promise<string> =>
-    basename((await chooseBackups(await locateBackups(backupDir), async () => {}))[0]!);
-  /** Runs a node until it has written a backup, and pruned it in favor of later ones. */
-  async function run(name: string): Promise<void> {
-    const before = backups();
-    const settings = { backupDir, backupInterval: 1, backupLogInterval: 1, backupKeep: 1 };
-    await using _ = await startNode({ data: pathOf(name), ...settings });
-    let first: string | undefined;
-    await until(() => {
-      first ??= backups().find((file) => !before.includes(file));
-      return first !== undefined && !backups().includes(first);
-    });
+/** Data directories that share a backup directory. */
+class Directories extends TemporaryFolder {
+  readonly backupDir = this.pathOf("backups");
+  readonly warnings: string[] = [];
+  #restores = 0;
+
+  pathOf(name: string): string {
+    return join(this.path, name);
   }
 
-  await run("original");
-  cpSync(pathOf("original"), pathOf("copy"), { recursive: true });
-  const ofOriginal = all();
-  await run("copy");
-  assert.deepEqual(
-    ofOriginal.filter((name) => !all().includes(name)),
-    [],
-  );
-  assert.match(await newest(), /^copy-/, "the directory may have been moved");
+  /** Returns the backups and archive files whose names start with `prefix`. */
+  files(prefix = ""): string[] {
+    return [this.backupDir, join(this.backupDir, "log")]
+      .flatMap((path) => (existsSync(path) ? readdirSync(path).map((name) => join(path, name)) : []))
+      .filter((file) => basename(file).startsWith(prefix) && /\.kv(?:orum|log)$/.test(file));
+  }
 
-  renameSync(pathOf("original"), pathOf("renamed"));
-  await run("renamed");
-  assert.ok(!backups().some((name) => ofOriginal.includes(name)));
-  assert.match(await newest(), /^n1-/);
+  backups(prefix = ""): string[] {
+    return this.files(prefix).filter((file) => file.endsWith(".kvorum"));
+  }
 
-  // Only a backup of the copy from before those of the original shows that both were running.
-  const earlier = backups().find((name) => name.startsWith("copy-"))!;
-  cpSync(join(backupDir, earlier), pathOf(earlier));
-  await run("copy");
-  cpSync(pathOf(earlier), join(backupDir, earlier));
-  const refusal = /different copies of the data directory of n1/;
-  await assert.rejects(newest, refusal);
-  await assert.rejects(readArchiveHistories(await locateBackups(backupDir)), refusal);
+  copy(from: string, to: string): void {
+    cpSync(this.pathOf(from), this.pathOf(to), { recursive: true });
+  }
+
+  /** Runs a node, which sets the key "writer" to the name of its directory once it archives its log. */
+  async run(name: string, writes = 1): Promise<void> {
+    const before = this.files();
+    const logger = { error: (text: string) => this.warnings.push(text), info() {}, debug() {} };
+    const settings = { backupDir: this.backupDir, backupLogInterval: 1, backupKeep: 1, logger };
+    await using node = await startNode({ data: this.pathOf(name), loglevel: "error", ...settings });
+    await until(() => this.files().some((file) => file.endsWith(".kvlog") && !before.includes(file)));
+    await using client = new KvClient(node.address);
+    for (let count = 0; count < writes; count++) await client.set("writer", name);
+  }
+
+  /** Returns the value of "writer" in the result of a restore. */
+  async restore(source: string, ...args: string[]): Promise<unknown> {
+    const data = this.pathOf(`restored-${this.#restores++}`);
+    const { code, stderr } = await runKvorum(["restore", source, "--data", data, ...args]);
+    assert.equal(code, 0, stderr);
+    await using node = await startNode({ data });
+    await using client = new KvClient(node.address);
+    return await client.get("writer");
+  }
+
+  async assertRefused(...args: string[]): Promise<string> {
+    const { code, stdout, stderr } = await runKvorum(args);
+    assert.equal(code, 1, stdout + stderr);
+    assert.match(stderr, /the backups of n1 have diverged/);
+    assert.doesNotMatch(stdout, /missing|recoverable from/);
+    return stderr;
+  }
+}
+
+const latest = ["--until", "latest"];
+
+for (const order of [
+  ["copy", "original"],
+  ["original", "copy"],
+])
+  test(`a restore refuses diverged series, and its advice works: ${order.join(", then ")}`, async () => {
+    using all = new Directories();
+    await all.run("original");
+    all.copy("original", "copy");
+    const ofOriginal = all.backups();
+    for (const name of order) await all.run(name, name === "copy" ? 6 : 1);
+    assert.deepEqual(all.backups("n1-"), ofOriginal, "only the archive shows that the original kept running");
+
+    const restore = ["restore", all.backupDir, "--data", all.pathOf("refused")];
+    await all.assertRefused("check", all.backupDir);
+    await all.assertRefused("dump-log", all.backupDir);
+    await all.assertRefused(...restore);
+    const refusal = await all.assertRefused(...restore, ...latest);
+    const named = Array.from(refusal.matchAll(/newest backup (.*)/g), (match) => match[1]!);
+    assert.equal(await all.restore(named[0]!, ...latest), "original");
+    assert.equal(await all.restore(named[1]!, ...latest), "copy");
+
+    const before = all.backups();
+    await all.run("other");
+    const other = all.backups().find((file) => !before.includes(file))!;
+    const clusterId = /[0-9a-f]{32}/.exec(basename(other))![0];
+    assert.equal(await all.restore(all.backupDir, ...latest, "--cluster-id", clusterId), "other");
+
+    for (const file of all.files())
+      if (/^copy-/.test(basename(file)) || file.includes(clusterId)) rmSync(file);
+    assert.equal(await all.restore(all.backupDir, ...latest), "original");
+  });
+
+test("a directory that was moved twice has one history, and warns once after each move", async () => {
+  using all = new Directories();
+  await all.run("first");
+  all.copy("first", "second");
+  await all.run("second");
+  all.copy("second", "third");
+  await all.run("third");
+  renameSync(all.pathOf("third"), all.pathOf("renamed"));
+  await all.run("renamed");
+  assert.equal(all.backups().length, 3);
+  assert.equal(all.warnings.length, 2, all.warnings.join("\n"));
+  for (const warning of all.warnings) assert.match(warning, /new series, copy-.* no longer prunes n1-\*/);
+  assert.equal(await all.restore(all.backupDir, ...latest), "renamed");
+  const { code, stderr } = await runKvorum(["check", all.backupDir]);
+  assert.equal(code, 0, stderr);
+  assert.match(stderr, /warning: backups named copy-\* are from a data directory that was moved or copied/);
 });

@@ -168,7 +168,7 @@ for (const isS3 of [false, true])
         join(directory, `${backupName("n1", timeOf(3), { clusterId: former, group: 1 })}.partial`),
         "x",
       );
-      assert.equal((await run(0, "check")).match(/: whole/g)!.length, 2);
+      assert.equal((await run(0, "check")).match(/: valid/g)!.length, 2);
       assert.doesNotMatch(await run(0, "check", "--cluster-id", "b"), /aaaa/);
       assert.match(await remove(2, "aaaa", "--yes"), /full ID.*a: 1 keys.*b: 1 keys/s);
       assert.match(await remove(2, former), /pass --yes/);

@@ -104,7 +104,7 @@ test("check verifies a backup, and names what is wrong with any other file", asy
   for (const path of [file, folder.path]) {
     const { code, stdout } = await check(backup, path);
     assert.equal(code, 0);
-    assert.match(stdout, /monday\.kvorum: whole; a backup with 5 keys, .* taken 20/);
+    assert.match(stdout, /monday\.kvorum: valid; a backup with 5 keys, .* taken 20/);
   }
   assert.equal(JSON.parse((await check(backup, file, "--json")).stdout).state, "whole");
   assert.equal(JSON.parse((await check(damaged(backup), file, "--json")).stdout).state, "corrupt");
@@ -128,6 +128,6 @@ test("check verifies the current cluster although a former one is damaged", asyn
   writeFileSync(join(folder.path, "current.kvorum"), backups[2]!);
   const { code, stdout, stderr } = await runKvorum(["check", folder.path]);
   assert.equal(code, 1);
-  assert.match(stdout, /current\.kvorum: whole/);
+  assert.match(stdout, /current\.kvorum: valid/);
   assert.match(stderr, /cluster \w{32}: .*former\.kvorum is damaged/);
 });

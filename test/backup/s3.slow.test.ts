@@ -46,7 +46,7 @@ test(
     assert.match(gone.stderr, /^kvorum: http:\S+ refuses s3:\/\/backups: NoSuchKey/);
     for (const url of ["a folder", "a folder/", `a folder/${newest}`]) {
       const { stdout, stderr } = await runKvorum(["check", `s3://backups/${url}`], { environment });
-      assert.ok(stdout.startsWith(`s3://backups/a folder/${newest}: whole; a backup with 1 keys`), stderr);
+      assert.ok(stdout.startsWith(`s3://backups/a folder/${newest}: valid; a backup with 1 keys`), stderr);
     }
     assert.match(
       (await runKvorum(["check", "s3://backups"], { environment })).stderr,

@@ -5,9 +5,9 @@ import { parseArchiveName } from "../../log/archive/archive-name.ts";
 import { type Backup, ownershipOf } from "../../log/check/shard-set.ts";
 import { parseBackupName } from "../../log/snapshots/backup-name.ts";
 import { clusterIdInName } from "../clusters.ts";
-import { refuseIfDiverged } from "../copies.ts";
 import type { BackupLocation } from "../locate.ts";
 import { inspectBackups } from "../newest.ts";
+import { SeriesSet } from "../series.ts";
 import { ArchiveGroup, type LogFile } from "./archive-group.ts";
 import { type Base, baseOf, type Gap, type History } from "./history.ts";
 
@@ -20,17 +20,22 @@ export async function readArchiveHistories(location: BackupLocation): Promise<Hi
     if (known === undefined) groups.push(new ArchiveGroup(source, clusterId, group));
     return known ?? groups.at(-1)!;
   }
+  const series = new Map<string, SeriesSet>();
+  function seriesOf(clusterId: string): SeriesSet {
+    if (!series.has(clusterId)) series.set(clusterId, new SeriesSet());
+    return series.get(clusterId)!;
+  }
   await archive?.forEach((file) => {
     const name = parseArchiveName(basename(file));
-    if (name !== undefined) groupOf(name.clusterId, name.group).addLog(file, name);
+    if (name === undefined) return;
+    groupOf(name.clusterId, name.group).addLog(file, name);
+    seriesOf(name.clusterId).addLog(name);
   });
   const damage: [file: string, error: string][] = [];
-  const found = await inspectBackups(source, files);
-  const readable = found.filter((one) => "meta" in one);
-  for (const backup of found) {
+  for (const backup of await inspectBackups(source, files)) {
     if ("error" in backup) damage.push([backup.file, backup.error.message]);
     else {
-      refuseIfDiverged(backup, readable);
+      seriesOf(backup.meta.clusterId).addBackup(backup);
       const placed = placeBackup(backup, groups);
       if (placed !== undefined) groupOf(backup.meta.clusterId, placed.group).bases.push(placed.base);
     }
@@ -52,6 +57,7 @@ export async function readArchiveHistories(location: BackupLocation): Promise<Hi
       committedIndex: Number.POSITIVE_INFINITY,
       damage: new Map(damage.filter(([file]) => (clusterIdInName(file) ?? clusterId) === clusterId)),
       gaps: gapsOf(logs, bases),
+      divergence: seriesOf(clusterId).divergence(),
     });
   }
   return histories.sort((a, b) => a.clusterId.localeCompare(b.clusterId) || a.shard - b.shard);

@@ -1,3 +1,4 @@
+import { KvorumError } from "../../base/errors.ts";
 import type { SkippedCommand } from "../../log/directory/skipped-commands.ts";
 import type { SnapshotMeta } from "../../log/snapshots/snapshot-file.ts";
 import type { FileSource } from "../../platform/disk/disk.ts";
@@ -24,6 +25,8 @@ export interface History {
   readonly idleUntilMs?: number;
   /** Only for an archive. In a data directory, a missing segment is damage. */
   readonly gaps?: readonly Gap[];
+  /** Set if the cluster's files are from diverged copies of a data directory, and so are not one history. */
+  readonly divergence?: string | undefined;
 }
 
 /** Entries that no archived file contains, although later files exist. */
@@ -85,6 +88,10 @@ export function rangesOf({ bases, extents, damage }: History): RecoverableRange[
     ranges.push({ firstIndex: meta.index, fromMs: wallMs, lastIndex, untilMs });
   }
   return ranges;
+}
+
+export function refuseIfDiverged({ divergence }: History): void {
+  if (divergence !== undefined) throw new KvorumError("ERR", divergence);
 }
 
 export function isSharded(histories: readonly History[]): boolean {

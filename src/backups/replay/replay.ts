@@ -7,7 +7,7 @@ import { loadState, type State } from "../../replica/snapshots/state-file.ts";
 import { replayedMetaOf } from "../../replica/snapshots/state-meta.ts";
 import { refuseAmbiguousTime } from "./clock-steps.ts";
 import { EntryTimes } from "./entry-times.ts";
-import { type Base, entriesText, type History, isoTime, rangesOf } from "./history.ts";
+import { type Base, entriesText, type History, isoTime, rangesOf, refuseIfDiverged } from "./history.ts";
 import { readAndCache } from "./landmarks.ts";
 import { readEntries } from "./read-entries.ts";
 
@@ -32,6 +32,7 @@ export async function replayTo(
   clock: Clock,
   onProgress: (part: number) => void = () => {},
 ): Promise<Replayed | undefined> {
+  refuseIfDiverged(history);
   const loaded = await loadBase(history, target, clock, (part) => onProgress(part / 2));
   if (loaded === undefined) return undefined;
   const { base, engine } = loaded;

@@ -13,7 +13,7 @@ export async function revisionFloor(histories: readonly History[], clock: Clock)
     for (const { meta, wallMs } of history.bases)
       known.push({ revision: meta.revision, createdWallMs: wallMs });
     const newest = history.bases.at(-1);
-    if (newest !== undefined)
+    if (newest !== undefined && history.divergence === undefined)
       known.push({ revision: await highestRaise(history, newest.meta.index), createdWallMs: newest.wallMs });
   }
   return Math.max(...known.map((one) => restoredRevision(one, clock.wallMs())));

@@ -98,7 +98,7 @@ async function checkEachCluster(
   for (const cluster of clusters) {
     if (clusters.length > 1) await printNotes([`cluster ${describeCluster(cluster)}`]);
     try {
-      await checkFiles(await newestBackups(location.path, cluster, printNotes));
+      await checkFiles(await newestBackups(location, cluster, printNotes));
     } catch (error) {
       if (clusters.length === 1 || !(error instanceof KvorumError)) throw error;
       failures.push(`cluster ${cluster.clusterId}: ${error.message}`);
@@ -126,9 +126,15 @@ function refuseDamage({ damage }: RecoveryReport): void {
 /** Verifies all files that point-in-time recovery can use, and reports the ranges that they cover. */
 function checkRecovery(location: BackupLocation, prefix?: string): Promise<RecoveryReport> {
   return withHistories(systemDisk, location, async (all) => {
-    const histories = prefix === undefined ? all : ofCluster(all, prefix);
+    const chosen = prefix === undefined ? all : ofCluster(all, prefix);
+    const histories = chosen.filter(({ divergence }) => divergence === undefined);
+    const diverged = chosen.filter(({ divergence }) => divergence !== undefined);
     for (const history of histories) await verifyHistory(history);
-    const damage = [...describeDamage(histories), ...describeGaps(histories, (gap) => gap.blocksReplay)];
+    const damage = [
+      ...describeDamage(histories),
+      ...describeGaps(histories, (gap) => gap.blocksReplay),
+      ...new Set(diverged.map(({ divergence }) => divergence!)),
+    ];
     const recoverable = histories.flatMap((history) =>
       rangesOf(history).map(({ fromMs, untilMs, ...indexes }) => {
         const { clusterId, shard } = history;
@@ -136,7 +142,11 @@ function checkRecovery(location: BackupLocation, prefix?: string): Promise<Recov
       }),
     );
     return {
-      lines: [...describeRanges(histories), ...describeGaps(histories)],
+      lines: [
+        ...describeRanges(histories),
+        ...describeGaps(histories),
+        ...new Set(diverged.map(({ clusterId }) => `cluster ${clusterId}: its backups have diverged`)),
+      ],
       json: { recoverable, ...(damage.length > 0 && { state: "corrupt", damage }) },
       damage,
     };
@@ -153,7 +163,7 @@ async function checkFile({ source }: BackupLocation, file: string, json: boolean
     throw error;
   });
   const taken = new Date(meta.createdWallMs).toISOString();
-  const text = `${file}: whole; a backup with ${contentsOf(meta)}, taken ${taken}`;
+  const text = `${file}: valid; a backup with ${contentsOf(meta)}, taken ${taken}`;
   await write(process.stdout, `${json ? JSON.stringify({ file, state: "whole", ...meta }) : text}\n`);
 }
 

@@ -4,7 +4,13 @@ import { type BackupLocation, locateBackups } from "../../backups/locate.ts";
 import { readArchiveHistories } from "../../backups/replay/archive-history.ts";
 import { CommandFilter } from "../../backups/replay/command-filter.ts";
 import { readBases } from "../../backups/replay/directory-history.ts";
-import { describeDamage, describeRanges, entriesText, isSharded } from "../../backups/replay/history.ts";
+import {
+  describeDamage,
+  describeRanges,
+  entriesText,
+  isSharded,
+  refuseIfDiverged,
+} from "../../backups/replay/history.ts";
 import { readAllEntries } from "../../backups/replay/read-entries.ts";
 import {
   isDataDirectory,
@@ -165,6 +171,7 @@ async function dumpArchive(
   const gaps: string[] = [];
   const printers: LogPrinter[] = [];
   for (const history of ofShard(histories, selection)) {
+    refuseIfDiverged(history);
     const { bases, shard } = history;
     const printer = new LogPrinter(selection, bases, isSharded(histories) ? shard : undefined);
     // Reading starts at a backup, which has the offset of wall time.

@@ -4,6 +4,7 @@ import { locateBackups } from "../../backups/locate.ts";
 import { chooseBackups, inspectBackups } from "../../backups/newest.ts";
 import { isDataDirectory } from "../../backups/replay/source.ts";
 import { restoreMerged } from "../../backups/restore-merged.ts";
+import { withSeries } from "../../backups/series.ts";
 import { withDownloads, withStagedBackups } from "../../backups/staging.ts";
 import { keysText } from "../../backups/verify.ts";
 import { UsageError } from "../../base/errors.ts";
@@ -53,7 +54,7 @@ export function addRestoreCommand(program: Command): void {
 }
 
 const examples = `
-The source is a backup, or a directory or S3 folder, whose newest backup is used. With --until or --before, it is the data directory of a stopped member, or a backup directory with an archived log.
+The source is a backup, or a directory or S3 folder, whose newest backup is used. With --until or --before, it is the data directory of a stopped member, a backup directory with an archived log, or a backup in it, which selects its series.
 For a sharded cluster, specify the name that was given to kvorum backup, or a directory with the backups of all shards.
 
 Examples:
@@ -94,7 +95,7 @@ async function restore(path: string, command: RestoreCommandOptions): Promise<vo
   }
   if (listed === undefined) await refuseOtherFormat(source, path);
   if (point !== undefined) {
-    const { states, revisionMin } = await replaySource(location, point, command);
+    const { states, revisionMin } = await replaySource(await withSeries(location), point, command);
     checkShardCount(command, states.length);
     return run(() =>
       withStagedBackups(options, states, (files) =>

@@ -18,7 +18,14 @@ import { releaseSpace } from "../wal/ballast.ts";
 import { Wal, type WalOptions } from "../wal/wal.ts";
 import { readCorruptionMark, saveCorruptionMark } from "./corruption-mark.ts";
 import { readHardState, refuseStaleHardState, type StoredHardState, saveHardState } from "./hard-state.ts";
-import { type Binding, type ClusterIdentity, type Identity, openIdentity, saveIdentity } from "./identity.ts";
+import {
+  type Binding,
+  type ClusterIdentity,
+  type Identity,
+  isNewCopy,
+  openIdentity,
+  saveIdentity,
+} from "./identity.ts";
 import { beginLog, clearState } from "./reset-state.ts";
 import { readSkipped, type SkippedCommand } from "./skipped-commands.ts";
 
@@ -204,6 +211,14 @@ export class DataDirectory {
         logger,
       }),
     );
+  }
+
+  /** Records where the log of a copied directory ends, unless that is known. Call this before any append. */
+  async recordFork(lastIndex: number): Promise<void> {
+    if (!isNewCopy(this.#identity)) return;
+    const identity = { ...this.#identity, forkIndex: lastIndex };
+    await saveIdentity(this.#logDisk, this.#parts.directory, identity);
+    this.#identity = identity;
   }
 
   /** Creates an empty log that continues after entry `base`. No WAL segment may exist yet. */

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { crashKinds } from "../../../sim/disk/crash.ts";
 import { SimDisk } from "../../../sim/disk/disk.ts";
 import { fixedRandom } from "../../../test/support/log/harness.ts";
+import type { Inode } from "../../platform/disk/disk.ts";
 import { type Identity, openIdentity, readIdentity, saveIdentity } from "./identity.ts";
 import { replaceSmallFile } from "./small-file.ts";
 
@@ -22,6 +23,22 @@ test("the first start creates an identity, and each start is counted", async () 
   const second = await openIdentity(disk, "/data", "n1", fixedRandom(2));
   assert.deepEqual(second, { ...first, boot: 2 });
   assert.deepEqual(await readIdentity(disk.crash("all-lost"), "/data"), second);
+});
+
+test("a copy is recognized by its creation time, or else by its inode number", async () => {
+  let inode: Inode = { number: "1", createdNs: "100" };
+  const disk = Object.assign(await emptyDisk(), { inodeOf: async () => inode });
+  let seed = 0;
+  async function copyIdAt(next: Inode): Promise<string | undefined> {
+    inode = next;
+    return (await openIdentity(disk, "/data", "n1", fixedRandom(++seed))).copyId;
+  }
+  assert.equal(await copyIdAt(inode), undefined);
+  assert.equal(await copyIdAt({ number: "2", createdNs: "100" }), undefined);
+  const copyId = await copyIdAt({ number: "2", createdNs: "200" });
+  assert.notEqual(copyId, undefined);
+  assert.equal(await copyIdAt({ number: "2" }), copyId);
+  assert.notEqual(await copyIdAt({ number: "3" }), copyId);
 });
 
 test("a complete identity can be written directly", async () => {

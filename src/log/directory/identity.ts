@@ -58,6 +58,11 @@ export interface Identity {
    * the backups of a copy apart from those of the original, which may still be running.
    */
   readonly copyId?: string;
+  /**
+   * The last log index that the directory had when it got `copyId`. If the original has later entries, the two have
+   * diverged. Absent until the log has been opened.
+   */
+  readonly forkIndex?: number;
 }
 
 /** An initial cluster member. `about` is its metadata string in the Raft configuration. */
@@ -117,6 +122,7 @@ export async function readIdentity(disk: Disk, directory: string): Promise<Ident
     ...(isOutdatedCopy && { isOutdatedCopy }),
     ...(value.inode && { inode: value.inode }),
     ...(value.copyId !== undefined && { copyId: value.copyId }),
+    ...(value.forkIndex !== undefined && { forkIndex: value.forkIndex }),
   };
 }
 
@@ -149,24 +155,32 @@ export async function openIdentity(
     throw new KvorumError("ERR", `${owner}: start with --id ${before.nodeId}, or with another --data`);
   }
   // A node that was waiting to join a cluster, but is now started without one, bootstraps its own cluster.
-  const { isUnbound, ...own } = before;
+  const { isUnbound, forkIndex, ...own } = before;
   const isStillUnbound = isUnbound && cluster === "unbound";
   const inode = await disk.inodeOf?.(directory);
   const identity = {
     ...own,
     ...(isStillUnbound && { isUnbound }),
     ...(inode && { inode }),
-    ...(isCopy(before.inode, inode) && { copyId: random.bytes(4).toString("hex") }),
+    ...(isCopy(before.inode, inode)
+      ? { copyId: random.bytes(4).toString("hex") }
+      : forkIndex !== undefined && { forkIndex }),
     boot: before.boot + 1,
   };
   await saveIdentity(disk, directory, identity);
   return identity;
 }
 
+/** Whether the directory was copied or moved, and its log has not been opened since. */
+export function isNewCopy({ copyId, forkIndex }: Identity): boolean {
+  return copyId !== undefined && forkIndex === undefined;
+}
+
 function isCopy(before: Inode | undefined, now: Inode | undefined): boolean {
   if (before === undefined || now === undefined) return false;
+  // Some network and FUSE file systems assign new inode numbers at each mount.
   const hasTimes = before.createdNs !== undefined && now.createdNs !== undefined;
-  return before.number !== now.number || (hasTimes && before.createdNs !== now.createdNs);
+  return hasTimes ? before.createdNs !== now.createdNs : before.number !== now.number;
 }
 
 /**
@@ -230,6 +244,7 @@ function isIdentity(value: SmallFile): value is SmallFile & Identity {
     (value.isVoid === undefined || value.isVoid === true) &&
     (value.isOutdatedCopy === undefined || value.isOutdatedCopy === true) &&
     (value.copyId === undefined || isHex(value.copyId, 8)) &&
+    (value.forkIndex === undefined || Number.isSafeInteger(value.forkIndex)) &&
     (value.group === undefined || Number.isSafeInteger(value.group)) &&
     (value.joinedAt === undefined || Number.isSafeInteger(value.joinedAt)) &&
     (value.founders === undefined || (Array.isArray(value.founders) && value.founders.every(isFounder)))

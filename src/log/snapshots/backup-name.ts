@@ -7,8 +7,16 @@ export interface Owner {
 }
 
 /** Returns the node ID under which a member writes backups and archive files. No configured ID contains "~". */
-export function writerIdOf(nodeId: string, copyId: string | undefined): string {
-  return copyId === undefined ? nodeId : `copy-${copyId}~${nodeId}`;
+export function writerIdOf(
+  nodeId: string,
+  { copyId, forkIndex = 0 }: { readonly copyId?: string; readonly forkIndex?: number },
+): string {
+  return copyId === undefined ? nodeId : `copy-${copyId}-${forkIndex}~${nodeId}`;
+}
+
+/** Returns the fork index within a result of `writerIdOf`, or -1 if the writer is not a copy. */
+export function forkIndexOf(writerId: string): number {
+  return Number(/^copy-\w+-(\d+)~/.exec(writerId)?.[1] ?? -1);
 }
 
 /** Returns the node ID within a result of `writerIdOf`. */

@@ -32,7 +32,7 @@ export interface BackupParts {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly replica: Replica;
-  /** The node ID in file names. See `writerIdOf`. */
+  /** The node ID in file names. See `writerIdOf`. It can change until there is a `history`. */
   readonly nodeId: string;
   /** Returns the applied log; undefined until the node has loaded its data and belongs to a cluster. */
   readonly history: () => LogHistory | undefined;
