@@ -117,7 +117,8 @@ export class TrueTime implements Checker {
       if (this.#fastestSince === undefined || earlyMs(logged) > earlyMs(this.#fastestSince))
         this.#fastestSince = logged;
     }
-    const excessMs = earlyMs(this.#fastestSince) - stoppedMs * rateMax;
+    // Cluster time also slews during the sleep that it adds after a machine wakes up.
+    const excessMs = earlyMs(this.#fastestSince) - stoppedMs * rateMax * (1 + timeTolerance.slew);
     if (excessMs > timeTolerance.roundingMs) this.#report(sample, "shortens running TTLs", excessMs);
   }
 
