@@ -127,6 +127,8 @@ export class CachingClient extends ClientProcess<CachingClientParts> {
   async #writeElsewhere(key: string): Promise<void> {
     const random = this.random;
     await this.pause(random.below(5));
+    // The round may have timed out, and nothing would then end the wait for a reply that was lost.
+    if (!this.#connection?.isOpen) return;
     if (!this.#writer?.isOpen) this.#writer = this.#dial();
     const set = ["SET", key, String(++this.#count)];
     const flush = [["SELECT", spareDatabase], ...(random.chance(0.5) ? [set] : []), ["FLUSHDB"]];
