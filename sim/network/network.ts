@@ -50,7 +50,7 @@ export const calmNetwork: NetworkConditions = {
 };
 
 /** The engine versions of all releases from which an upgrade raises the version. */
-const oldEngineVersions: readonly number[] = [1, 7, 8, 9, 10, 11];
+const oldEngineVersions: readonly number[] = [1, 7, 8, 9, 10, 11, 12];
 
 /** The engine version of release 0.2.0, the first that sends and receives `busy`. */
 const livenessVersionMin = 8;
