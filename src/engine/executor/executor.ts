@@ -37,7 +37,6 @@ export class Executor implements NestedExecutor {
 
   readonly #context: ApplyContext;
   readonly #execution: ReusedExecution;
-  readonly #demand = new Demand();
   readonly #writeMemory = new WriteMemory();
   readonly #legacyWriteMemory = new LegacyWriteMemory();
   /** The time limit of the running transaction if it is a dry run, which is always undone. See `finishesWithin`. */
@@ -411,8 +410,7 @@ export class Executor implements NestedExecutor {
   hasRoomFor(command: Command, args: Arguments, promised = 0): boolean {
     const { pages } = this.state;
     if (pages.leastLeft - promised >= pagesAmple(pages)) return true;
-    const demand = this.#demand;
-    demand.clear(this.scriptPagesMax);
+    const demand = new Demand(this.scriptPagesMax);
     forEachNested(command, args, (each, innerArgs) => {
       const allocates = this.table.commandsById[each.id]?.allocates;
       if (allocates !== undefined) demand.add(allocates, each, innerArgs);

@@ -98,13 +98,12 @@ test("commands on elements use no more pages than their estimated demand", () =>
   const chance = new Chance(17);
   const pool = new PagePool(4096);
   const client = new EngineClient(new Engine([1, 2], pool));
-  const demand = new Demand();
   let most = 0;
   for (let i = 0; i < 150; i++) {
     const maker = makerOf(kinds[i % 5]!, chance.pick([8, 200, 600]), 300_000);
     const words = maker.add(chance, 1 + chance.below(1_000)).with(1, `k${i % 5}`);
     const args = encodeArguments(words.map((word) => Buffer.from(String(word))));
-    demand.clear();
+    const demand = new Demand();
     demand.add("elements", commandOf(words), args);
     const before = pool.leastLeft;
     client.run(...words);

@@ -23,7 +23,7 @@ const pages = 32;
 class Proposer {
   readonly pool: PagePool = new PagePool(pages);
   readonly client: EngineClient = new EngineClient(new Engine([1, 2], this.pool));
-  readonly #demand = new Demand();
+  #demand = new Demand();
 
   /** Returns whether the command was executed. */
   propose(...words: readonly Word[]): boolean {
@@ -31,7 +31,7 @@ class Proposer {
     const args = encode(words);
     const command = commandOf(words);
     if (!client.engine.executor.hasRoomFor(command, args)) return false;
-    this.#demand.clear();
+    this.#demand = new Demand();
     this.#demand.add(roomOf(command), command, args);
     const before = this.pool.leastLeft;
     client.run(...words);
@@ -151,11 +151,11 @@ test("pages reserved for proposed commands do not count as free", () => {
 });
 
 test("many small records demand as many pages as they fill, and one for each class", () => {
-  const demand = new Demand();
+  let demand = new Demand();
   const pairs = Array.from({ length: 10_000 }, (_, i) => [`k${i}`, "v".repeat(50)]).flat();
   demand.add("request", commandNamed("mset")!, encode(["MSET", ...pairs]));
   assert.ok(demand.pages < 250, `${demand.pages} pages`);
-  demand.clear();
+  demand = new Demand();
   demand.add("request", commandNamed("mset")!, encode(["MSET", "a", "b", "c", "d"]));
   assert.equal(demand.pages, 2);
   assert.equal(demand.grows, true);

@@ -58,19 +58,11 @@ export class Demand {
   #copies = 0;
   #hasResult = false;
   #hasScript = false;
-  #scriptPagesMax = Number.POSITIVE_INFINITY;
+  readonly #scriptPagesMax: number;
 
   /** `scriptPagesMax` is the limit under which scripts will run. See `scriptPagesMaxOf`. */
-  clear(scriptPagesMax: number = Number.POSITIVE_INFINITY): void {
+  constructor(scriptPagesMax: number = Number.POSITIVE_INFINITY) {
     this.#scriptPagesMax = scriptPagesMax;
-    this.grows = false;
-    this.#puts = 0;
-    this.#putBytes = 0;
-    this.#elements = 0;
-    this.#elementBytes = 0;
-    this.#copies = 0;
-    this.#hasResult = false;
-    this.#hasScript = false;
   }
 
   add(allocates: Allocation, command: Command, args: Arguments): void {
