@@ -141,10 +141,7 @@ groups:
         labels: { severity: warning }
         annotations: { summary: "the clock of {{ $labels.instance }} differs from the other members'" }
       - alert: KvorumCertificateExpires
-        # The second part covers members of releases before 0.6.0, which export only the expiry time.
-        expr: >-
-          kvorum_certificate_warning_time_seconds - time() < 0
-          or (kvorum_certificate_expiry_time_seconds - time() < 14 * 86400 unless kvorum_certificate_warning_time_seconds)
+        expr: kvorum_certificate_warning_time_seconds - time() < 0
         labels: { severity: warning }
         annotations:
           { summary: "a certificate in the {{ $labels.file }} of {{ $labels.instance }} expires soon" }

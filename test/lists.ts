@@ -132,7 +132,7 @@ export const slowLists: Readonly<Record<string, readonly string[]>> = {
     "test/scripts/",
     "test/server/",
   ],
-  releases: ["test/first-release.", "test/releases/", "test/scripts/old-entries.", "test/transcripts/"],
+  releases: ["test/releases/", "test/scripts/old-entries.", "test/transcripts/"],
   shards: ["test/shards/"],
   simulator: ["sim/"],
 };

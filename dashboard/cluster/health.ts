@@ -6,7 +6,6 @@ import {
   healthFrom,
   type MemberHealth,
   type Problem,
-  refusalAlarm,
   type VoterCounts,
 } from "../../src/base/health.ts";
 import type { ClusterInfo, ShardDetails, Sharding } from "../../src/http/api.ts";
@@ -69,7 +68,5 @@ function memberHealthOf(members: readonly MemberState[], { leader }: ClusterInfo
 }
 
 function alarmsOf({ overview, info }: MemberState): readonly Alarm[] {
-  if (overview === undefined) return info?.alarms ?? [];
-  // Releases before 0.2.0 report no alarms, only the error with which they refuse commands.
-  return overview.alarms ?? (overview.trouble === "" ? [] : [refusalAlarm(overview.trouble)]);
+  return overview?.alarms ?? info?.alarms ?? [];
 }

@@ -90,7 +90,7 @@ export async function write(db: number, { words, ifZero }: Write): Promise<Value
 /** Replaces a string if it still has the value `before`, and resolves with `after`. It keeps its TTL and lease. */
 export async function writeString(db: number, key: Bytes, before: Bytes, after: Bytes): Promise<Bytes> {
   const [lease = null] = await callAll(cluster.base, db, [["LEASE", "ID", wire(key)]]);
-  // The user may lack permission for LEASE ID, or the member may run an earlier release.
+  // The user may lack permission for LEASE ID.
   if (isError(lease) && !/^(NOPERM|ERR) /.test(lease.error)) throw new Failure(lease.error);
   if (lease !== null && !isError(lease))
     await write(db, scripted(scripts.editLeasedString, key, before, after, shown(lease)));

@@ -89,8 +89,6 @@ export function boundsAtRest(nodes: number): Bounds {
     "Users.compiled": limits.usersMax,
     // Each abort takes one time limit, and removes the offenders whose last abort is two maximum delays ago.
     "Throttle.offenders": 2 * limits.throttleFactorMax,
-    // The three settings that old releases relay.
-    "LegacyBridge.latest": 3,
 
     // Each member has a session for its writes, and a view of the subscriber counts, which is numbered with one byte.
     ...each("Sessions.byId SessionQueue.heap", nodes),

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { engineVersionMax } from "../../src/engine/version.ts";
 import type { PeerListener, Peers } from "../../src/peers/contract.ts";
 import type { PeerMessage } from "../../src/peers/message.ts";
-import { releases } from "../../test/support/old-release.ts";
+import { previous } from "../../test/support/old-release.ts";
 import { SimProcess } from "../machine/process.ts";
 import { Prng } from "../prng.ts";
 import { FaultCounts } from "../world/fault-counts.ts";
@@ -368,12 +368,12 @@ test("the same seed does the same, another one something else", async () => {
   assert.notEqual(await hashOf(1), await hashOf(2));
 });
 
-test("new nodes announce the engine versions of all releases, and the latest one after a restart", () => {
+test("new nodes announce the engine version of this release or the previous one, and the former after a restart", () => {
   const net = new Net();
   const nodes = numbers(0, 200).map((id) => net.node(id));
   const announced = (): Set<number | undefined> =>
     new Set(nodes.map(({ peers, process }) => peers.engineVersionOf?.(process.id)));
-  assert.deepEqual(announced(), new Set([...releases.map((each) => each.engineVersion), engineVersionMax]));
+  assert.deepEqual(announced(), new Set([previous.engineVersion, engineVersionMax]));
   for (const node of nodes) {
     net.kill(node);
     net.node(node.process.id);

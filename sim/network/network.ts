@@ -1,5 +1,5 @@
 import { assert } from "../../src/base/assert.ts";
-import { engineVersionMax } from "../../src/engine/version.ts";
+import { engineVersionMax, previousRelease } from "../../src/engine/version.ts";
 import type { MemberStatus, PeerListener, Peers } from "../../src/peers/contract.ts";
 import type { PeerMessage } from "../../src/peers/message.ts";
 import { type Delay, drawMs } from "../chance.ts";
@@ -49,12 +49,6 @@ export const calmNetwork: NetworkConditions = {
   retry: { minMs: 50, meanMs: 100 },
 };
 
-/** The engine versions of all releases from which an upgrade raises the version. */
-const oldEngineVersions: readonly number[] = [1, 7, 8, 9, 10, 11, 12];
-
-/** The engine version of release 0.2.0, the first that sends and receives `busy`. */
-const livenessVersionMin = 8;
-
 export type Addressee = string | undefined;
 
 /** A message that has arrived. */
@@ -95,7 +89,7 @@ export interface Station {
 export class SimNetwork {
   /** The network conditions, which may be changed at any time. */
   weather: NetworkConditions;
-  /** The fraction of nodes that start on an old release. They are upgraded when they restart. */
+  /** The fraction of nodes that start on the previous release. They are upgraded when they restart. */
   oldReleases = 0.2;
   /** The `engine-version-max` of all nodes, if they have the setting. */
   engineVersionHold: number | undefined;
@@ -156,19 +150,17 @@ export class SimNetwork {
     };
   }
 
-  /** Returns the engine version of a new node. The old releases have equal shares of `oldReleases`. */
   #drawEngineVersion(): number {
-    const fraction = this.random.uint32() / 2 ** 32;
-    if (fraction >= this.oldReleases) return engineVersionMax;
-    return oldEngineVersions[Math.floor((fraction / this.oldReleases) * oldEngineVersions.length)]!;
+    return this.random.uint32() / 2 ** 32 < this.oldReleases
+      ? previousRelease.engineVersion
+      : engineVersionMax;
   }
 
   /** Sends `busy` to all peers of a node, as its liveness thread does. */
   sendBusy(from: string): void {
-    const { process, status, links, engineVersion } = this.#station(from);
+    const { process, status, links } = this.#station(from);
     const { term = 0, isLeader = false } = status ?? {};
     for (const [to, link] of links) {
-      if (Math.min(engineVersion, link.to.engineVersion) < livenessVersionMin) continue;
       const message: PeerMessage = { type: "busy", from, to, term, isLeader };
       link.send(message, this.addressee(process!, message));
     }
@@ -237,7 +229,7 @@ export class SimNetwork {
         process: undefined,
         listener: undefined,
         status: undefined,
-        engineVersion: 1,
+        engineVersion: previousRelease.engineVersion,
         isMachineOn: true,
         links: new Map(),
       };

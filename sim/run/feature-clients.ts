@@ -30,15 +30,11 @@ export function clientOf(feature: Feature, { world, nodes, ...parts }: FeaturePa
     case "caching":
       return new CachingClient({ ...parts, scheduler, random, pickAddress, voters: knobs.voters });
     case "expiry":
-      return new ExpiryClient({
-        ...{ ...parts, scheduler, random, pickAddress },
-        hasOldScripts: () => !nodes.some(({ alive }) => alive?.engine?.rules.immediateExpiry),
-      });
+      return new ExpiryClient({ ...parts, scheduler, random, pickAddress });
     case "returns":
       return new ReturnedElementsClient({
         ...{ ...parts, random, database: 7, process: new SimProcess(feature, scheduler, random) },
         pickAddress,
-        isUpgraded: () => nodes.some(({ alive }) => alive?.engine?.rules.guardedReturns),
       });
     case "search":
       return new SearchClient({

@@ -162,9 +162,7 @@ export class SimRun {
         counts,
         parameters,
       });
-    // Members are exempt from the session limit only after an upgrade, which a run may never complete.
-    if (parameters !== undefined || this.#leaksSessions || workload.usesLeases)
-      this.world.network.oldReleases = 0;
+    if (parameters !== undefined) this.world.network.oldReleases = 0;
     this.#addNodes(first);
     this.#addClients();
     const shared = { world: this.world, sockets: this.#sockets, nodes: this.#nodes, reached: this.#reached };

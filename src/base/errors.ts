@@ -73,11 +73,7 @@ export type ErrorKind =
   /** A snapshot, backup or archive file has failed verification. */
   | "damaged"
   /** No process listens at the other member's address. */
-  | "connectionRefused"
-  /** The other member runs an older release, which lacks this action. */
-  | "unknownAction"
-  /** The other member runs an older release, which lacks this type of request. Release 0.1.0 has no actions at all. */
-  | "unknownRequest";
+  | "connectionRefused";
 
 /**
  * An expected operational error, such as bad input or a lost connection. It is reported, and the process

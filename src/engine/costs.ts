@@ -214,12 +214,6 @@ export const stepsPerCompareBound = 3_000;
 export const stepsPerComparedNumber = 50;
 /** Steps to add the value of a key to a `Column` summary, excluding its bytes. */
 export const stepsPerComparedValue = 300;
-/**
- * Steps per operation of an etcd transaction that a member on release 0.1.0 may have to execute. With the
- * work limit, this allows about 50,000 operations; that release overflows its stack at about 120,000 nested
- * deletes.
- */
-export const stepsPerLegacyOperation = 20_000;
 
 // Extra work (`Execution.extraWork`), which engine versions before 8 ignore
 

@@ -11,7 +11,7 @@ import { readU32, writeU32 } from "../base/numbers.ts";
  * the old behaviour permanently, because old log entries must replay with their old results. A new format of
  * any file needs a rule too, so that a held cluster can return to its previous release.
  */
-const replayRules = {
+export const introducedIn = {
   /**
    * Absolute expiry times (EXAT, EXPIREAT) follow the wall clock when it is adjusted, while relative TTLs are
    * unaffected (deadline.ts). Snapshot format 3.
@@ -208,48 +208,14 @@ const replayRules = {
   firstNameReturns: 13,
 } as const;
 
-/**
- * The engine version from which a member understands each feature of the peer protocol. No log entry depends on these,
- * so their fallbacks are needed only for rolling upgrades.
- */
-const peerAbilities = {
-  /** A member accepts further parts of a snapshot before it has acknowledged the last. */
-  snapshotWindows: 8,
-  /** Members compare the hashes of their states. */
-  stateChecks: 8,
-  /** Members exchange their alarms. */
-  alarmReports: 8,
-  /** A member needs no reply to a forwarded batch that it receives back in an append. */
-  implicitForwardReplies: 8,
-  /** A follower reports a backlog of expensive entries, and the leader sends it a snapshot. */
-  backlogReports: 9,
-  /** Members tell the leader how far they have applied the log. */
-  appliedReports: 9,
-  /** A follower understands commit offers. */
-  commitOffers: 9,
-  /** Members report when they last read a key. */
-  readTimes: 9,
-  /** Members answer requests for read leases. */
-  readLeases: 9,
-  /** A member that etcd's MemberAdd has registered may join under any ID, and keeps its etcd member ID. */
-  assignedEtcdIds: 9,
-  /** Members relay the positions of their scripts' Pub/Sub messages among their other messages. */
-  orderedScriptMessages: 9,
-  /** An idle leader may skip every second heartbeat. */
-  idleHeartbeats: 9,
-} as const;
-
-/** The engine version that introduces each replay rule and peer ability. */
-export const introducedIn: typeof replayRules & typeof peerAbilities = { ...replayRules, ...peerAbilities };
-
 /** The highest engine version that this release supports. */
 export const engineVersionMax: number = Math.max(...Object.values(introducedIn));
 
 /**
- * The lowest engine version at which `engine-version-max` can hold a cluster. The names of backups do not depend on the
- * engine version, and release 0.4.0 has changed them, so earlier releases would not find the new ones.
+ * The previous release, which is the only one that can run in a cluster with this one. Its engine version is the lowest
+ * that a peer must support, that `engine-version-max` can hold, and under which a leader appends a client's entry.
  */
-export const engineVersionHoldMin = 10;
+export const previousRelease = { name: "0.6.0", engineVersion: 12 } as const;
 
 /** Whether each rule of `introducedIn` applies. */
 export type EngineRules = { readonly [Name in keyof typeof introducedIn]: boolean };
@@ -262,7 +228,7 @@ const rulesByVersion: readonly EngineRules[] = Array.from(
     ) as EngineRules,
 );
 
-/** Returns the rules of an engine version. That of another member may be unknown, or newer than this release. */
+/** Returns the rules of an engine version. That of a file may be missing, or newer than this release. */
 export function rulesAt(version: number = 1): EngineRules {
   return rulesByVersion[Math.max(0, Math.min(version, engineVersionMax))]!;
 }
@@ -293,13 +259,3 @@ export const legacyRedisVersion = "7.0.15";
  * send. Scripts can store it, so changing it needs a new engine version.
  */
 export const redisVersion = "8.4.0";
-
-/**
- * Returns the Redis version to report: `legacyRedisVersion` at engine version 7, and `redisVersion` at all
- * others. A cluster stays at version 7, without the Redis 8 commands, until its rolling upgrade from 0.1.0 is
- * complete. Lower versions report `redisVersion` because a new cluster passes through them while its first
- * clients may already be connecting. They run no scripts, so the value cannot reach the replicated state.
- */
-export function redisVersionAt(engineVersion: number): string {
-  return engineVersion === introducedIn.applications ? legacyRedisVersion : redisVersion;
-}

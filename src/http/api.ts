@@ -18,14 +18,14 @@ export interface Overview {
   readonly role: "leader" | "follower" | "candidate" | "learner" | "loading";
   /** The reason why this node cannot serve reads and writes. Empty if it is ready. */
   readonly trouble: string;
-  /** Conditions of this node that need attention. Absent in releases before 0.2.0. */
-  readonly alarms?: readonly Alarm[];
+  /** Conditions of this node that need attention. */
+  readonly alarms: readonly Alarm[];
   /** This node's Raft group: the whole cluster, or one of its shards. */
   readonly cluster: ClusterInfo;
   /** Absent until a cluster's first split begins. */
   readonly sharding?: Sharding;
-  /** The number of databases. Absent in releases before 0.3.0, which have 16. */
-  readonly databases?: number;
+  /** The number of databases. */
+  readonly databases: number;
   /**
    * The search indexes for which the user may execute FT.INFO; absent if there are none. Those that are being built come
    * first, then those with failures.
@@ -139,9 +139,9 @@ export interface MemberDetails {
   readonly http?: string;
   /** Whether the member has been added to the cluster but has not joined yet. */
   readonly isAwaited: boolean;
-  /** Whether the responding node has a connection to this member. Absent in releases before 0.2.0. */
+  /** Whether the responding node has a connection to this member. */
   readonly isConnected?: boolean;
-  /** The alarms that this member has reported to the responding node. Absent in releases before 0.2.0. */
+  /** The alarms that this member has reported to the responding node. */
   readonly alarms?: readonly Alarm[];
   /** The state of replication to this member. Only the leader reports this field and the following ones. */
   readonly link?: "online" | "loading" | "lost";

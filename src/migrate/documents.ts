@@ -47,5 +47,5 @@ export function giveDocument(text: Buffer, sink: ValueSink): void {
 export async function documentProblem(ask: SendCommand, key: Buffer, message: string): Promise<string> {
   const reply = await ask(["JSON.TYPE", key]);
   if (!(reply instanceof ReplyError) || !isUnsupported(reply)) return message;
-  return "the cluster has no JSON type: load the JSON module of Redis or Valkey, or upgrade all members of kvorum to 0.3.0";
+  return "the cluster has no JSON type: load the JSON module of Redis or Valkey";
 }

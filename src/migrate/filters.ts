@@ -51,8 +51,8 @@ export function* chunksOf(
 
 /** Returns why a destination cannot store the Bloom filters of Redis, or "" if it can. Its RESTORE would report only bad data. */
 export async function missingFilterSupport(ask: SendCommand, key: Buffer): Promise<string> {
-  // This write always fails. Unlike a read, it is also refused during an upgrade. Valkey's filters lack it.
+  // This write always fails. Valkey's filters lack it.
   const reply = await ask(["BF.LOADCHUNK", key, -1, ""]);
   if (!(reply instanceof ReplyError) || !isUnsupported(reply)) return "";
-  return "the cluster lacks the Bloom filters of Redis: load the module RedisBloom, or finish the upgrade of kvorum to 0.6.0";
+  return "the cluster lacks the Bloom filters of Redis: load the module RedisBloom";
 }

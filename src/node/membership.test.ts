@@ -69,7 +69,8 @@ function lead(n2: { readonly isVoter: boolean; readonly about: string }, isCommi
     },
     network: { self: { peer: "n1:1", client: "n1:2" }, isUp: () => false, movedTo: () => moved },
   } as unknown as MembershipParts);
-  const join = (about: object) => manager.answer({ type: "join", about }, { id: "n2", ...joiner } as Hello);
+  const join = (about: object) =>
+    manager.answer({ type: "join", about }, { id: "n2", engineVersion: 1, ...joiner } as Hello);
   return { manager, changes, join };
 }
 

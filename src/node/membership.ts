@@ -1,7 +1,7 @@
 import { type Address, parseAddress } from "../base/address.ts";
 import { KvorumError } from "../base/errors.ts";
 import type { DataDirectory } from "../log/directory/data-directory.ts";
-import { engineVersionSupportedBy, type Hello } from "../peers/hello.ts";
+import type { Hello } from "../peers/hello.ts";
 import {
   decodeMemberMetadata,
   encodeMemberMetadata,
@@ -121,7 +121,7 @@ export class MembershipManager {
    */
   #rejectOlderRelease(from: Hello): void {
     const { engineVersion } = this.#parts.member;
-    const known = engineVersionSupportedBy(from);
+    const known = from.engineVersion;
     if (known >= engineVersion) return;
     throw new KvorumError(
       "ERR",

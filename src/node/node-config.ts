@@ -6,7 +6,7 @@ import type { BackupPlan } from "./backups/scheduled-backups.ts";
 import type { ClusterLinkConfig } from "./cluster-link.ts";
 import type { TlsConfig } from "./tls.ts";
 
-/** The configuration of a node. This type is public through `startNode`. */
+/** The configuration of a node. */
 export interface NodeConfig {
   readonly id: string;
   readonly host: string;

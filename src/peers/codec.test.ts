@@ -6,12 +6,9 @@ import { limits } from "../base/limits.ts";
 import { allocations } from "../base/memory/allocations.ts";
 import { writeU32 } from "../base/numbers.ts";
 import { crc32 } from "../platform/crc32.ts";
-import { encodeFrame, headBytesOf } from "./codec.ts";
+import { encodeFrame, headBytes } from "./codec.ts";
 import { PeerDecoder } from "./decoder.ts";
-import { frameFormatMax, frameFormatWith, type Hello } from "./hello.ts";
 import type { PeerMessage } from "./message.ts";
-
-const headBytes = headBytesOf(frameFormatMax);
 
 /**
  * Decodes bytes that arrive in chunks ending at the offsets `cuts`. Each chunk is overwritten after it is
@@ -62,26 +59,11 @@ test("a split at every byte changes nothing", () => {
   for (const cut of everywhere) assert.equal(decoded(bytes, [cut]).messages.length, messages.length);
 });
 
-test("members use the newest format that both support, and messages arrive unchanged", () => {
-  const formats = [undefined, 1, 2, 3].map((frameFormat) => frameFormatWith({ frameFormat } as Hello));
-  assert.deepEqual(formats, [1, 1, 2, 2]);
-  const messages = fc.sample(anyMessage, { numRuns: 100, seed: 5 });
-  for (const format of [1, 2]) {
-    const taken: PeerMessage[] = [];
-    const decoder = new PeerDecoder(ends, (message) => taken.push(message), format);
-    for (const message of messages) decoder.push(Buffer.concat(encodeFrame(message, format)));
-    assert.equal(decoder.damage, undefined);
-    // The first format has no wall times.
-    const said = messages.map((one) => (format === 1 && "wallMs" in one ? { ...one, wallMs: 0 } : one));
-    assert.deepEqual(taken, said);
-  }
-});
-
 test("a frame names the Raft group of its sender", () => {
   const message = fc.sample(anyMessage, { numRuns: 1, seed: 3 })[0]!;
   const tags: number[] = [];
   const decoder = new PeerDecoder(ends, () => tags.push(decoder.groupTag));
-  for (const group of [0, 1, 300, 65_535]) decoder.push(Buffer.concat(encodeFrame(message, 2, group)));
+  for (const group of [0, 1, 300, 65_535]) decoder.push(Buffer.concat(encodeFrame(message, group)));
   assert.deepEqual(tags, [0, 1, 300, 65_535]);
 });
 

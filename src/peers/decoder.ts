@@ -2,10 +2,9 @@ import { allocatePooled } from "../base/memory/allocations.ts";
 import { readU32 } from "../base/numbers.ts";
 import { reached } from "../base/reached.ts";
 import { crc32 } from "../platform/crc32.ts";
-import { type FrameKind, frameKinds, headBytesOf } from "./codec.ts";
+import { type FrameKind, frameKinds, headBytes } from "./codec.ts";
 import { EntryBlocks } from "./entry-blocks.ts";
 import { CorruptFrameError, FieldReader } from "./fields.ts";
-import { frameFormatMax } from "./hello.ts";
 import type { Ends } from "./layouts.ts";
 import type { PeerMessage } from "./message.ts";
 
@@ -24,7 +23,7 @@ export class PeerDecoder {
   readonly #ends: Ends;
   readonly #onMessage: (message: PeerMessage) => void;
   /** Buffer for a partially received frame header. */
-  readonly #head: Buffer;
+  readonly #head: Buffer = Buffer.alloc(headBytes);
   readonly #entryBlocks: EntryBlocks;
   #headLength = 0;
   /** The frame being decoded, once its header is complete. */
@@ -35,16 +34,10 @@ export class PeerDecoder {
   #bodyLength = 0;
 
   /** `take` is called for each message, in order, during `push`. */
-  constructor(
-    ends: Ends,
-    take: (message: PeerMessage) => void,
-    format: number = frameFormatMax,
-    entryBlockBytesMax?: number,
-  ) {
+  constructor(ends: Ends, take: (message: PeerMessage) => void, entryBlockBytesMax?: number) {
     this.#entryBlocks = new EntryBlocks(entryBlockBytesMax);
     this.#ends = ends;
     this.#onMessage = take;
-    this.#head = Buffer.alloc(headBytesOf(format));
   }
 
   /** Whether a part of a frame's body has been received. */
@@ -74,7 +67,6 @@ export class PeerDecoder {
 
   /** Consumes header bytes. Returns the offset of the first unconsumed byte. */
   #pushHead(bytes: Buffer, at: number, end: number): number {
-    const headBytes = this.#head.length;
     if (this.#headLength === 0 && end - at >= headBytes) {
       this.#readHead(bytes, at);
       return at + headBytes;
@@ -90,10 +82,10 @@ export class PeerDecoder {
   }
 
   #readHead(bytes: Buffer, at: number): void {
-    const end = at + this.#head.length;
+    const end = at + headBytes;
     if (crc32(bytes, at + 4, end) !== readU32(bytes, at))
       throw new CorruptFrameError("the frame header has a wrong checksum");
-    this.groupTag = end > at + 13 ? bytes[at + 13]! | (bytes[at + 14]! << 8) : 0;
+    this.groupTag = bytes[at + 13]! | (bytes[at + 14]! << 8);
     const number = bytes[at + 12]!;
     const kind = frameKinds[number];
     if (kind === undefined) throw new CorruptFrameError(`frames of kind ${number} are unknown`);

@@ -5,13 +5,13 @@ import { SteppedTime } from "../../test/support/stepped-time.ts";
 import { limits } from "../base/limits.ts";
 import type { Stream } from "../platform/net/net.ts";
 import { HandshakeConnection, type HandshakeConnectionParts } from "./greeting.ts";
-import type { Hello } from "./hello.ts";
+import { type Hello, releaseFields } from "./hello.ts";
 import { ClusterSecrets } from "./secrets.ts";
 
 function helloOf(role: string, nonce: number): Hello {
   const id = "0".repeat(16);
   return {
-    ...{ protocol: 1, cluster: "", id: role, incarnation: id, boot: 1, run: id, purpose: "ask" },
+    ...{ ...releaseFields, cluster: "", id: role, incarnation: id, boot: 1, run: id, purpose: "ask" },
     ...{ peer: "127.0.0.1:1", client: "127.0.0.1:2", nonce: String(nonce).repeat(32) },
   };
 }

@@ -2,35 +2,43 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { systemRandom } from "../platform/random.ts";
 import { Handshake } from "./handshake.ts";
-import type { Hello } from "./hello.ts";
+import { type Hello, releaseFields } from "./hello.ts";
 import { ClusterSecrets } from "./secrets.ts";
 
 interface Options {
-  /** Whether the dialer's Hello message lacks `twoProofs`, as that of an earlier release does. */
-  readonly isEarlierRelease?: boolean;
+  /** Fields that replace those in the Hello message of one side. */
+  readonly hellos?: Partial<Record<Role, object>>;
   /** Modifies each line in transit. */
   readonly modify?: (line: string) => string;
 }
 
-/** Runs a handshake. Returns the secret that both sides have proven, or undefined if it failed. */
-async function shake(
+type Role = "dialer" | "acceptor";
+
+/** Runs a handshake to its end, and returns the dialer's side and the acceptor's. */
+async function run(
   dialerSecrets: ClusterSecrets,
   acceptorSecrets: ClusterSecrets,
-  { isEarlierRelease = false, modify = (line) => line }: Options = {},
-): Promise<string | undefined> {
+  { hellos = {}, modify = (line) => line }: Options = {},
+): Promise<[Handshake, Handshake]> {
   const inTransit: { from: string; line: string }[] = [];
-  const start = (role: "dialer" | "acceptor", secrets: ClusterSecrets): Handshake => {
+  const start = (role: Role, secrets: ClusterSecrets): Handshake => {
     const id = "0".repeat(16);
     const own: Hello = {
-      ...{ protocol: 1, cluster: "", id: role, incarnation: id, boot: 1, run: id, purpose: "ask" },
+      ...{ ...releaseFields, cluster: "", id: role, incarnation: id, boot: 1, run: id, purpose: "ask" },
       ...{ peer: "127.0.0.1:1", client: "127.0.0.1:2", nonce: systemRandom.bytes(16).toString("hex") },
-      ...(!isEarlierRelease && { twoProofs: true }),
+      ...hellos[role],
     };
     const sendLine = (line: string): void => void inTransit.push({ from: role, line: modify(line) });
     return new Handshake(role, { own, secrets, authorize: () => undefined, sendLine });
   };
   const [dialer, acceptor] = [start("dialer", dialerSecrets), start("acceptor", acceptorSecrets)];
   for (const { from, line } of inTransit) await (from === "dialer" ? acceptor : dialer).take(line);
+  return [dialer, acceptor];
+}
+
+/** Returns the secret that both sides of a handshake have proven, or undefined if it failed. */
+async function shake(...args: Parameters<typeof run>): Promise<string | undefined> {
+  const [dialer, acceptor] = await run(...args);
   assert.equal(dialer.isDone, acceptor.isDone);
   if (!dialer.isDone) return undefined;
   assert.equal(dialer.secret, acceptor.secret);
@@ -49,13 +57,22 @@ test("nodes connect if and only if they share a secret, and prefer the dialer's 
       );
 });
 
-test("an earlier release connects at once with the previous secret, and on a retry with the current one", async () => {
-  const acceptor = new ClusterSecrets("new", "old");
-  const results: (string | undefined)[] = [];
-  for (const secret of ["old", "new", "new", "new", "old", "old", "other", "other", "", ""])
-    results.push(await shake(new ClusterSecrets(secret), acceptor, { isEarlierRelease: true }));
-  assert.deepEqual(results, ["old", undefined, "new", "new", undefined, "old", ...Array(4).fill(undefined)]);
-});
+for (const role of ["dialer", "acceptor"] as const)
+  test(`an old release or a low hold in the ${role} is refused, and both sides learn the remedy`, async () => {
+    const refusalsOf = async (hello: object): Promise<(string | undefined)[]> => {
+      const secrets = new ClusterSecrets("secret");
+      return (await run(secrets, secrets, { hellos: { [role]: hello } })).map(({ refusal }) => refusal);
+    };
+    const remedy = "upgrade through 0.6.0, or stop all members before you upgrade them";
+    const tooOld = `${role} runs a release before 0.6.0: ${remedy}`;
+    for (const engineVersion of [undefined, 7, 11])
+      assert.deepEqual(await refusalsOf({ engineVersion, twoProofs: undefined }), [tooOld, tooOld]);
+    const held = `${role} holds the engine version below 12: remove its engine-version-max and ${remedy}`;
+    assert.deepEqual(await refusalsOf({ engineVersion: 12, engineVersionHold: 11 }), [held, held]);
+    // The last one is a supervisor of 0.6.0.
+    for (const hello of [{ engineVersion: 12 }, { engineVersionHold: 12 }, { engineVersion: undefined }])
+      assert.deepEqual(await refusalsOf(hello), [undefined, undefined]);
+  });
 
 test("a modified greeting, an empty proof and a reflected proof do not authenticate", async () => {
   const connect = (modify: (line: string) => string): Promise<string | undefined> =>

@@ -1,5 +1,5 @@
 import { hmac, isSameDigest } from "../platform/hmac.ts";
-import { type Hello, parseHello, protocolVersion } from "./hello.ts";
+import { type Hello, parseHello, protocolVersion, releaseRefusalOf } from "./hello.ts";
 import type { ClusterSecrets } from "./secrets.ts";
 
 /**
@@ -32,8 +32,6 @@ export class Handshake {
   readonly #authorize: HandshakeParts["authorize"];
   readonly #sendLine: (line: string) => void;
   #theirs = "";
-  /** The secrets that the peer may prove, in order of preference. Set when its Hello message arrives. */
-  #candidates: readonly string[] = [];
 
   constructor(role: "dialer" | "acceptor", parts: HandshakeParts) {
     this.#isDialer = role === "dialer";
@@ -73,21 +71,27 @@ export class Handshake {
     } else {
       this.theirs = hello;
       this.#theirs = line;
-      this.#candidates = this.#isDialer ? this.#secrets.all : this.#secrets.offeredTo(hello);
-      if (this.#isDialer) return;
-      this.#sendLine(this.#own);
-      this.#sendLine(`PROOF ${this.#candidates.map((secret) => this.#digest("acceptor", secret)).join(" ")}`);
+      const refusal = releaseRefusalOf(hello);
+      if (refusal !== undefined) this.#refuse(refusal, refusal);
+      else if (!this.#isDialer) this.#greet();
     }
+  }
+
+  #greet(): void {
+    const digests = this.#secrets.offered.map((secret) => this.#digest("acceptor", secret));
+    this.#sendLine(this.#own);
+    this.#sendLine(`PROOF ${digests.join(" ")}`);
   }
 
   async #proof(text: string): Promise<void> {
     const part = this.#isDialer ? "acceptor" : "dialer";
     const digests = this.#isDialer ? text.split(" ", 3) : [text];
-    const secret = this.#candidates.find((candidate) =>
+    const candidates = this.#isDialer ? this.#secrets.all : this.#secrets.offered;
+    const secret = candidates.find((candidate) =>
       digests.some((digest) => isSameDigest(digest, this.#digest(part, candidate))),
     );
     if (secret === undefined) {
-      this.#refuse("it has another cluster secret", wrongSecret);
+      this.#refuse("it has another cluster secret", "another cluster secret");
       return;
     }
     this.secret = secret;
@@ -114,13 +118,8 @@ export class Handshake {
   #refusedByThem(reason: string): void {
     this.refusal = printable(reason);
     this.isRefusedByThem = true;
-    if (!this.#isDialer && this.theirs !== undefined && reason === wrongSecret)
-      this.#secrets.rejectedBy(this.theirs, this.#candidates);
   }
 }
-
-/** The reason with which every release rejects a proof. */
-const wrongSecret = "another cluster secret";
 
 export interface HandshakeParts {
   readonly own: Hello;

@@ -1,4 +1,5 @@
 import { isHex, nodeIdPattern } from "../base/node-id.ts";
+import { engineVersionMax, previousRelease } from "../engine/version.ts";
 import { type Channel, channels } from "./channel.ts";
 import { isAddress } from "./member-metadata.ts";
 
@@ -8,15 +9,15 @@ import { isAddress } from "./member-metadata.ts";
  */
 export const protocolVersion = 1;
 
-/** The newest frame format that this release supports. README.md describes it. */
-export const frameFormatMax = 2;
+/** The fields that release 0.6.0 needs in a greeting before it uses the protocol that README.md describes. */
+const capabilities = { frameFormat: 2, relay: 2, liveness: true, twoProofs: true, duplex: true } as const;
 
-/**
- * The newest format of relayed Pub/Sub messages that this release supports. The encoding is in src/pubsub.
- */
-export const relayFormatMax = 2;
-/** The first relay format in which a member accepts messages that were buffered while it was disconnected. */
-export const relayFormatOfHeld = 2;
+/** The fields of a greeting that depend only on the release. */
+export const releaseFields: Pick<Hello, "protocol" | "engineVersion"> = {
+  protocol: protocolVersion,
+  engineVersion: engineVersionMax,
+  ...capabilities,
+};
 
 /**
  * What a connection is for: a message channel, a single request and reply ("ask"), or a stream of bytes
@@ -58,41 +59,21 @@ export interface Hello {
   readonly http?: string;
   /** Set if the node runs with `fsync: interval`. */
   readonly syncsLate?: true;
-  /** The highest engine version that the node supports. Omitted by releases that only support version 1. */
-  readonly engineVersion?: number;
-  /**
-   * The node's `engine-version-max`, above which no leader may raise the engine version. Releases up to 0.4.0
-   * ignore it, but cannot exceed it.
-   */
+  /** The highest engine version that the node supports. */
+  readonly engineVersion: number;
+  /** The node's `engine-version-max`, above which no leader may raise the engine version. */
   readonly engineVersionHold?: number;
-  /** The newest frame format that the node supports. Omitted by releases that only support format 1. */
-  readonly frameFormat?: number;
-  /**
-   * The newest format of relayed Pub/Sub messages that the node supports. Omitted by releases that do not
-   * relay them.
-   */
-  readonly relay?: number;
-  /**
-   * Set if the node accepts the liveness channel, on which a member sends `busy` messages while a command
-   * blocks its main thread.
-   */
-  readonly liveness?: true;
-  /** Set if the node, as a dialer, accepts proofs of two cluster secrets and needs only one to match. */
-  readonly twoProofs?: true;
-  /** Set if the node, as a dialer, accepts replies on the connection that carried the request. */
-  readonly duplex?: true;
   /** A random value unique to this connection, so that an authentication proof cannot be replayed. */
   readonly nonce: string;
 }
 
-/** Returns the highest engine version that the sender of this Hello supports. */
-export function engineVersionSupportedBy({ engineVersion = 1 }: Hello): number {
-  return engineVersion;
-}
-
-/** Returns the newest frame format that both this node and the sender of this Hello support. */
-export function frameFormatWith({ frameFormat = 1 }: Hello): number {
-  return Math.min(frameFormat, frameFormatMax);
+/** Returns why the sender of this Hello is too old for this node, or undefined if it is not. */
+export function releaseRefusalOf({ id, engineVersion, engineVersionHold }: Hello): string | undefined {
+  const { name, engineVersion: versionMin } = previousRelease;
+  const remedy = `upgrade through ${name}, or stop all members before you upgrade them`;
+  if (engineVersion < versionMin) return `${id} runs a release before ${name}: ${remedy}`;
+  if (engineVersionHold === undefined || engineVersionHold >= versionMin) return undefined;
+  return `${id} holds the engine version below ${versionMin}: remove its engine-version-max and ${remedy}`;
 }
 
 /**
@@ -109,12 +90,14 @@ export function parseHello(json: string): Hello | { readonly protocol: number } 
   const hello = value as Record<string, unknown>;
   if (!Number.isSafeInteger(hello.protocol)) return undefined;
   if (hello.protocol !== protocolVersion) return { protocol: hello.protocol as number };
+  // The first release states no engine version. Neither does a supervisor of 0.6.0, which accepts two proofs.
+  hello.engineVersion ??= hello.twoProofs ? previousRelease.engineVersion : 1;
   return isHello(hello) ? hello : undefined;
 }
 
 function isHello(value: Record<string, unknown>): value is Record<string, unknown> & Hello {
   const { cluster, id, incarnation, boot, run, purpose, peer, client, nonce } = value;
-  const { etcd, sentinel, http, syncsLate, engineVersion, frameFormat, relay, liveness, twoProofs } = value;
+  const { etcd, sentinel, http, syncsLate, engineVersion } = value;
   return (
     (cluster === "" || isHex(cluster, 32)) &&
     typeof id === "string" &&
@@ -131,13 +114,8 @@ function isHello(value: Record<string, unknown>): value is Record<string, unknow
     (sentinel === undefined || isAddress(sentinel)) &&
     (http === undefined || isAddress(http)) &&
     (syncsLate === undefined || syncsLate === true) &&
-    (engineVersion === undefined || Number.isSafeInteger(engineVersion)) &&
+    Number.isSafeInteger(engineVersion) &&
     (value.engineVersionHold === undefined || Number.isSafeInteger(value.engineVersionHold)) &&
-    (frameFormat === undefined || (Number.isSafeInteger(frameFormat) && (frameFormat as number) > 0)) &&
-    (relay === undefined || (Number.isSafeInteger(relay) && (relay as number) > 0)) &&
-    (liveness === undefined || liveness === true) &&
-    (twoProofs === undefined || twoProofs === true) &&
-    (value.duplex === undefined || value.duplex === true) &&
     isHex(nonce, 32)
   );
 }

@@ -11,7 +11,7 @@ import { silentLogger } from "../platform/logger.ts";
 import { systemDialer } from "../platform/net/net-connect.ts";
 import { systemNet } from "../platform/net/net-system.ts";
 import { systemRandom } from "../platform/random.ts";
-import { aliveFrames } from "./codec.ts";
+import { aliveFrame } from "./codec.ts";
 import type { Hello } from "./hello.ts";
 import { Incoming } from "./incoming.ts";
 import { PeerLane } from "./lane.ts";
@@ -373,8 +373,6 @@ test("requests are answered, and refusals are reported", async () => {
   const { from, answer } = await two.network.ask(at, { type: "name" });
   assert.deepEqual([from.id, answer], ["n1", { name: "one", to: "n2" }]);
   await assert.rejects(two.network.ask(at, { type: "other" }), /not that/);
-  one.network.answer(({ type }) => Promise.reject(new Error(`unknown question '${type}'`)));
-  await assert.rejects(two.network.ask(at, { type: "shard" }), { kind: "unknownRequest" });
 });
 
 test("a connection that sends no valid greeting is closed, and delays no other one", async () => {
@@ -387,7 +385,7 @@ test("a connection that sends no valid greeting is closed, and delays no other o
     `KVORUM ${"x".repeat(limits.peerLineBytesMax)}`,
     "PROOF 00\n",
     "WELCOME\n",
-    aliveFrames[1]!,
+    aliveFrame,
   ]) {
     const socket = net.connect(one.port, "127.0.0.1");
     socket.on("error", () => {});

@@ -6,7 +6,6 @@ import type { Dialer } from "../platform/net/net-connect.ts";
 import { HandshakeConnection } from "./greeting.ts";
 import type { Hello } from "./hello.ts";
 import { JsonLines, type JsonObject } from "./json-lines.ts";
-import { peerError } from "./peer-error.ts";
 import type { ClusterSecrets } from "./secrets.ts";
 
 /**
@@ -110,7 +109,7 @@ export class RequestConnection {
   }
 
   #received(answer: PeerReply | undefined, from: Hello, isProven: boolean): void {
-    // A reply without a serial is the only one on its connection. Releases without shards never send one.
+    // A reply without a serial is the only one on its connection.
     const serial = answer?.serial ?? this.#pending.keys().next().value;
     const pending = this.#pending.get(serial);
     if (answer === undefined || pending === undefined) {
@@ -120,12 +119,12 @@ export class RequestConnection {
     this.#pending.delete(serial);
     pending.timer.cancel();
     const reason = typeof answer.error === "string" ? answer.error : undefined;
-    const error = reason === undefined ? undefined : peerError("ERR", this.#describe(reason));
+    const error = reason === undefined ? undefined : new KvorumError("ERR", this.#describe(reason));
     if (error !== undefined) pending.reject(error);
     else pending.resolve({ from, answer, isProven });
     if (answer.serial !== undefined) return;
     this.#lines!.end();
-    this.#fail(reason ?? "it closed the connection", error?.kind);
+    this.#fail(reason ?? "it closed the connection");
   }
 
   #fail(reason: string, kind?: ErrorKind): void {

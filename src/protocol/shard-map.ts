@@ -36,7 +36,7 @@ export interface ShardInfo extends ShardLocation {
   readonly keys: number;
   /** The memory that is allocated for the data, including free space. It differs between members. */
   readonly bytes: number;
-  /** The size of the keys and values; absent in release 0.2.0. */
+  /** The size of the keys and values. */
   readonly usedBytes?: number;
   /** The commands per second at the member that reported. */
   readonly commandsPerSecond: number;

@@ -7,14 +7,7 @@ import { sendAllCounts } from "./all-counts.ts";
 import type { TopicKind } from "./contract.ts";
 import type { MessageOrder } from "./message-order.ts";
 import { Receipts } from "./receipts.ts";
-import {
-  type Marker,
-  type RelayRecords,
-  RelayRecordWriter,
-  readRelayRecords,
-  type SettingListener,
-  type SettingMessage,
-} from "./relay-records.ts";
+import { type Marker, type RelayRecords, RelayRecordWriter, readRelayRecords } from "./relay-records.ts";
 import type { Topic, Topics } from "./topic.ts";
 
 export interface ClusterRelayParts {
@@ -35,7 +28,6 @@ export interface ClusterRelayParts {
  * afterward.
  */
 export class ClusterRelay implements RelayListener {
-  settingListener: SettingListener | undefined;
   readonly #parts: ClusterRelayParts;
   readonly #unsent = new RelayRecordWriter();
   /** Topics whose local subscriber count changed in this event loop iteration. */
@@ -93,12 +85,6 @@ export class ClusterRelay implements RelayListener {
     this.#flushSoon();
   }
 
-  /** Broadcasts a change to a cluster-wide setting. */
-  relaySetting(setting: SettingMessage): void {
-    this.#unsent.sets(setting);
-    this.#flushSoon();
-  }
-
   /**
    * Sends everything buffered so far. The server calls this before it sends replies, so an acknowledged
    * PUBLISH is already in transit.
@@ -127,7 +113,6 @@ export class ClusterRelay implements RelayListener {
   opened(id: NodeId): void {
     const writer = new RelayRecordWriter();
     writer.begins();
-    for (const setting of this.settingListener?.known() ?? []) writer.sets(setting);
     const { topics, clock, relay } = this.#parts;
     sendAllCounts(topics, clock, writer, {
       countOf: ({ reported }) => reported,
@@ -186,7 +171,6 @@ export class ClusterRelay implements RelayListener {
         if (!this.#receipts.has(from)) this.#receipts.set(from, new Receipts(this.#parts.clock));
       },
       counts: (kind, name, count) => this.#setRemoteCount(from, kind, name, count),
-      sets: (setting) => this.settingListener?.received(setting),
       marks: (marker) => order.add(from, marker),
       requestsReceipt: (serial) =>
         order.add(from, undefined, 0, () => this.#sendTo(from, "confirms", serial)),

@@ -1,5 +1,4 @@
 import type { Changes } from "../engine/state/changes.ts";
-import { rulesAt } from "../engine/version.ts";
 import type { Relay } from "../peers/contract.ts";
 import type { Clock } from "../platform/clock.ts";
 import { PushMessage } from "../protocol/push-message.ts";
@@ -9,7 +8,6 @@ import type { OtherShards, Subscriber, TopicKind } from "./contract.ts";
 import { KeyspaceNotifications } from "./keyspace-notifications.ts";
 import { MessageOrder } from "./message-order.ts";
 import { matchesKeyspaceChannels, Patterns } from "./patterns.ts";
-import type { SettingRelay } from "./relay-records.ts";
 import { ScriptCounts } from "./script-counts.ts";
 import { type Topic, Topics } from "./topic.ts";
 
@@ -42,8 +40,6 @@ export class PubSubHub {
   readonly #patterns: Patterns;
   readonly #clock: Clock;
   readonly #order: MessageOrder;
-  /** Whether all members understand markers and receipts. */
-  readonly #isOrdered: () => boolean;
   readonly #others: ClusterRelay | undefined;
   /** Total number of subscriptions of this member's clients. */
   #subscriptions = 0;
@@ -60,7 +56,6 @@ export class PubSubHub {
     const isOld = (): boolean => events.isRepeated || isLoading();
     const appliedIndex = (): number => replica?.appliedIndex ?? 0;
     this.#order = new MessageOrder(clock, appliedIndex);
-    this.#isOrdered = () => rulesAt(replica?.store.version).orderedScriptMessages;
     const topics = {
       channel: new Topics("channel"),
       pattern: this.#patterns,
@@ -97,7 +92,7 @@ export class PubSubHub {
       if (kind === "channel" && events.isOwn) this.otherShards?.publish(channel, message);
       let publishedAtMs = replica?.committedAtMs;
       const deliver = (): void => void this.#deliverWithGuests(kind, channel, message, publishedAtMs);
-      if (relay?.isAlone === false && this.#isOrdered()) {
+      if (relay?.isAlone === false) {
         publishedAtMs ??= clock.monotonicMs();
         const marker = this.#others!.mark(appliedIndex() + 1, events.isOwn);
         this.#order.add(undefined, marker, channel.length + message.length, deliver);
@@ -230,7 +225,6 @@ export class PubSubHub {
   }
 
   async whenDeliveredInShard(): Promise<void> {
-    if (!this.#isOrdered()) return;
     const local = new Promise<void>((resolve) => this.#order.add(undefined, undefined, 0, resolve));
     await Promise.all([local, this.#others?.whenDelivered()]);
   }
@@ -240,14 +234,9 @@ export class PubSubHub {
    * It needs no leader, and skips members that do not respond in time. Returns undefined if there is nobody to ask.
    */
   whenReceived(): Promise<void> | undefined {
-    if (this.#others?.hasConnectedMembers !== true || !this.#isOrdered()) return undefined;
+    if (this.#others?.hasConnectedMembers !== true) return undefined;
     // A receipt follows its sender's earlier messages and markers, so these are then delivered or held.
     return this.#others.whenDelivered().then(() => this.#order.whenReleased());
-  }
-
-  /** Exchanges setting changes with members that run older releases; undefined for a standalone node. */
-  get settingRelay(): SettingRelay | undefined {
-    return this.#others;
   }
 
   /** Sends the messages published in this event loop iteration to the other members. */

@@ -3,28 +3,6 @@ import { topicKinds } from "../engine/state/scripts/subscriber-counts.ts";
 import { CorruptFrameError, type FieldReader, FieldWriter } from "../peers/fields.ts";
 import type { TopicKind } from "./contract.ts";
 
-/**
- * A change to a cluster-wide setting, in the form that older releases (before engine version 8) relay to each
- * other. See src/server/settings/legacy-bridge.ts.
- */
-export interface SettingMessage {
-  readonly name: string;
-  readonly value: string;
-  /** When the setting was changed, in ms since 1970. */
-  readonly setAtMs: number;
-}
-
-export interface SettingRelay {
-  settingListener: SettingListener | undefined;
-  relaySetting(message: SettingMessage): void;
-}
-
-export interface SettingListener {
-  /** Returns the messages to send to a member that has just connected. */
-  known(): Iterable<SettingMessage>;
-  received(message: SettingMessage): void;
-}
-
 /** The position of a script's message: its log entry, and its number among the messages of that entry. */
 export interface Marker {
   readonly index: number;
@@ -39,16 +17,14 @@ export interface RelayRecords {
   begins(): void;
   /** Reports how many of the sender's clients are subscribed to a topic. `name` is latin1 text. */
   counts(kind: TopicKind, name: string, count: number): void;
-  /** Reports that a client of the sender changed a cluster-wide setting. */
-  sets(setting: SettingMessage): void;
   /**
    * Carries a published message. `ageMs` is how long a member of another shard has buffered it. Only a sharded
-   * cluster uses it, and so older releases never receive it.
+   * cluster uses it.
    */
   publishes(kind: "channel" | "shard", channel: Buffer, message: Buffer, ageMs?: number): void;
-  /** Reports that the sender has applied a script's message at this point. Sent from engine version 9 on. */
+  /** Reports that the sender has applied a script's message at this point. */
   marks(marker: Marker): void;
-  /** Asks for `confirms` once the sender's earlier messages are delivered. Sent from engine version 9 on. */
+  /** Asks for `confirms` once the sender's earlier messages are delivered. */
   requestsReceipt(serial: number): void;
   confirms(serial: number): void;
 }
@@ -56,7 +32,6 @@ export interface RelayRecords {
 const begin = 0;
 const count = 1;
 const publish = 2;
-const set = 3;
 const publishDelayed = 4;
 const mark = 5;
 const receiptRequest = 6;
@@ -64,7 +39,7 @@ const receipt = 7;
 /** A batch is sent at this size, so that a peer message can always fit one more maximum-size Pub/Sub message. */
 const batchBytesMax = 1_048_576;
 
-/** Serializes Pub/Sub records in relay format 1 (see peers/hello.ts). */
+/** Serializes Pub/Sub records. */
 export class RelayRecordWriter implements RelayRecords {
   readonly #fields = new FieldWriter();
 
@@ -90,13 +65,6 @@ export class RelayRecordWriter implements RelayRecords {
     this.#fields.u8(topicKinds.indexOf(kind));
     this.#fields.text(Buffer.from(name, "latin1"));
     this.#fields.u32(subscribers);
-  }
-
-  sets({ name, value, setAtMs }: SettingMessage): void {
-    this.#fields.u8(set);
-    this.#fields.text(Buffer.from(name, "latin1"));
-    this.#fields.text(Buffer.from(value, "latin1"));
-    this.#fields.u48(setAtMs);
   }
 
   publishes(kind: "channel" | "shard", channel: Buffer, message: Buffer, ageMs?: number): void {
@@ -132,8 +100,6 @@ export class RelayRecordWriter implements RelayRecords {
   }
 }
 
-const settingBytesMax = 256;
-
 /**
  * Parses the records from another member, and calls the matching method of `to` for each. Throws
  * CorruptFrameError if they are invalid.
@@ -153,13 +119,8 @@ export function readRelayRecords(fields: FieldReader, to: RelayRecords): void {
       to[recordType === receipt ? "confirms" : "requestsReceipt"](fields.u48());
       continue;
     }
-    if (recordType === set) {
-      const text = (): string => fields.text(settingBytesMax).toString("latin1");
-      to.sets({ name: text(), value: text(), setAtMs: fields.u48() });
-      continue;
-    }
     const kind = topicKinds[fields.u8()];
-    if (kind === undefined || recordType > publishDelayed)
+    if (kind === undefined || (recordType > publish && recordType !== publishDelayed))
       throw new CorruptFrameError(`an unknown word ${recordType}`);
     const name = fields.text(limits.elementBytesMax);
     if (recordType === count) to.counts(kind, name.toString("latin1"), fields.u32());

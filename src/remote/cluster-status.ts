@@ -1,6 +1,6 @@
 import { formatAddress, parseAddressOrPath } from "../base/address.ts";
 import { KvorumError } from "../base/errors.ts";
-import { type Alarm, refusalAlarm } from "../base/health.ts";
+import type { Alarm } from "../base/health.ts";
 import type { KvClient } from "../client/api/client.ts";
 import { KvClientError } from "../client/errors.ts";
 import { nameOf } from "../client/options/options.ts";
@@ -34,9 +34,7 @@ export interface NodeReport {
   readonly dataBytes: number;
   /** The earliest time that can be recovered from its data directory, in Unix ms; absent if it reports none. */
   readonly recoverableFromMs?: number;
-  /** Set if release 0.2.0 has split the cluster, and the member still lacks `cluster-client-listen`. */
-  readonly needsClusterPort?: boolean;
-  /** The engine version of its data. Releases up to 0.4.0 do not report it. */
+  /** The engine version of its data. */
   readonly engineVersion?: number;
   /** Its `engine-version-max`, if that is below the engine version of its release. */
   readonly engineVersionMax?: number;
@@ -283,13 +281,10 @@ function answerOf(fields: Fields): StatusReply {
     logBytes: number("log_bytes"),
     dataBytes: number("data_bytes"),
     recoverableFromMs: number("recoverable_from_ms"),
-    needsClusterPort: number("needs_cluster_port") === 1,
     engineVersion: number("engine_version"),
     engineVersionMax: number("engine_version_max"),
     writeQuorum: number("write_quorum"),
-    // Releases before 0.2.0 report no alarms, only the error with which they refuse commands.
-    alarms:
-      (fields.alarms as Alarm[] | undefined) ?? (fields.state === "ok" ? [] : [refusalAlarm(text("state"))]),
+    alarms: (fields.alarms as Alarm[] | undefined) ?? [],
     members: fields.members as readonly Fields[],
     sharding:
       fields.shards === undefined
@@ -314,7 +309,6 @@ function reportOf(answer: StatusReply): NodeReport {
     logBytes,
     dataBytes,
     ...(notReady && { notReady }),
-    ...(answer.needsClusterPort && { needsClusterPort: true }),
     ...(answer.engineVersion && { engineVersion: answer.engineVersion }),
     ...(answer.engineVersionMax && { engineVersionMax: answer.engineVersionMax }),
     ...(answer.recoverableFromMs && { recoverableFromMs: answer.recoverableFromMs }),

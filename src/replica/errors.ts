@@ -166,8 +166,4 @@ export const unknownWait =
 export const sessionLost =
   "UNKNOWN_OUTCOME this node's session has expired: the write may or may not be applied";
 
-/** The error for writes through a member that gets no session, which is possible only before engine version 9. */
-export const noMemberSession =
-  "BUSY too many sessions are open, and this member needs one to write: this was not applied. Close some, or upgrade all members to 0.3.0";
-
 export const outOfMemory = "OOM command not allowed when used memory > 'maxmemory'.";

@@ -22,7 +22,6 @@ import {
   isAloneIn,
   isVoterIn,
 } from "./members/members.ts";
-import { loadLoggedAccesses } from "./snapshots/logged-accesses.ts";
 import { committedIndex, isMissingEntries, repairLostLogEnd } from "./snapshots/lost-log-end.ts";
 import {
   type Base,
@@ -108,8 +107,6 @@ export class Loader {
     this.log = log;
     await directory.recordFork(log.lastIndex);
     await bootstrap(directory, log, first);
-    const onAccessProgress = this.#phase("reading key accesses from the log", 0.6, 0.6);
-    await loadLoggedAccesses(this.#engine, log, base.index, this.#clock, onAccessProgress);
     const { state, fork } = await this.#replay(log, base, first);
     if (fork !== undefined) return this.fork(fork, state);
     const hardState = await directory.hardState();

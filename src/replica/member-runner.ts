@@ -136,7 +136,6 @@ export class MemberRunner implements SnapshotInstaller {
       member,
       directory,
       cost,
-      peers: options.cluster?.peers ?? noPeers,
     });
     this.#timer = clock.every(maintenanceMs, () => this.tick());
   }

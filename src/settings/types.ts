@@ -1,7 +1,7 @@
 import { type Address, formatAddress, parseAddress } from "../base/address.ts";
 import { limits } from "../base/limits.ts";
 import { nodeIdPattern } from "../base/node-id.ts";
-import { engineVersionHoldMin } from "../engine/version.ts";
+import { previousRelease } from "../engine/version.ts";
 import { expandPath } from "../platform/disk/files.ts";
 import { withoutCredentials } from "../platform/net/url-credentials.ts";
 import { isS3, parseS3Location } from "../platform/s3/location.ts";
@@ -34,10 +34,10 @@ export function integer(
 
 /** An engine version at which a cluster can be held, or 0 for none. It may exceed the one that this release supports. */
 export const engineVersionHold: SettingType<number> = {
-  expected: `0, or an engine version from ${engineVersionHoldMin} on (an upgrade cannot be undone to a release before 0.4.0)`,
+  expected: `0, or an engine version from ${previousRelease.engineVersion} on (only an upgrade from ${previousRelease.name} can be undone)`,
   placeholder: "VERSION",
   parse(text, syntax) {
-    return text === "0" ? 0 : integer(engineVersionHoldMin).parse(text, syntax);
+    return text === "0" ? 0 : integer(previousRelease.engineVersion).parse(text, syntax);
   },
 };
 

@@ -1,5 +1,4 @@
 import { limits } from "../base/limits.ts";
-import { rulesAt } from "../engine/version.ts";
 import type { KeyId } from "../peers/actions/members.ts";
 import type { ReplyOf } from "../peers/actions/table.ts";
 import { withTimeout } from "../platform/retry.ts";
@@ -107,8 +106,7 @@ export class IdleTimes {
   /** Resolves with a member's report, which is empty if it cannot provide one in time. */
   async #ask(id: string, keys: readonly KeyId[]): Promise<ReplyOf<"last-read">> {
     const { server, network, requests, own } = this.#parts;
-    if (!network.isUp(id) || this.#overdue.has(id) || !rulesAt(network.engineVersionOf(id)).readTimes)
-      return {};
+    if (!network.isUp(id) || this.#overdue.has(id)) return {};
     const reply = requests
       .ask([network.addressOf(id) ?? ""], own.number, "last-read", { keys })
       .catch(() => ({}));

@@ -69,9 +69,8 @@ export class ShardRdbExports implements ShardTask {
 
   async #probe(shard: number): Promise<RdbSource> {
     const { directory, requests } = this.#parts;
-    const fail = ({ code, kind, message }: KvorumError): never => {
-      const cause = kind === "unknownAction" ? "upgrade its members first" : message;
-      throw new KvorumError(code, `shard ${shard} cannot be exported: ${cause}`);
+    const fail = ({ code, message }: KvorumError): never => {
+      throw new KvorumError(code, `shard ${shard} cannot be exported: ${message}`);
     };
     const { extent, peer } = await directory.ask(shard, "rdbProbe").catch(fail);
     return {

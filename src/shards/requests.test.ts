@@ -13,11 +13,11 @@ function localRequests(): ShardRequests {
   );
 }
 
-test("the kind of an error distinguishes an unknown action from a failed one", async () => {
+test("an unknown action and a failed one are rejected with their reasons", async () => {
   const requests = localRequests();
-  await assert.rejects(requests.askOwn("ping", {}), { code: "ERR", kind: "unknownAction" });
+  await assert.rejects(requests.askOwn("ping", {}), { code: "ERR", message: "unknown action 'ping'" });
   requests.onAction("ping", () => Promise.reject(new KvorumError("ERR", "failed")));
-  await assert.rejects(requests.askOwn("ping", {}), { code: "ERR", kind: undefined });
+  await assert.rejects(requests.askOwn("ping", {}), { code: "ERR", message: "failed" });
 });
 
 test("an action that fails after its member has lost the leadership is repeated at the new leader", async () => {

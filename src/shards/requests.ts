@@ -2,7 +2,6 @@ import { parseAddress } from "../base/address.ts";
 import { type ErrorCode, isTransient, KvorumError, kindOf } from "../base/errors.ts";
 import type { ActionName, LeaderActionName, ReplyOf, RequestOf } from "../peers/actions/table.ts";
 import type { PeerNetwork } from "../peers/network.ts";
-import { peerError } from "../peers/peer-error.ts";
 import type { PeerReply, PeerRequest } from "../peers/requests.ts";
 import type { Clock, Timer } from "../platform/clock.ts";
 import type { OwnShard } from "./own-shard.ts";
@@ -141,7 +140,7 @@ async function resultOf<Name extends ActionName>(
 ): Promise<ReplyOf<Name>> {
   const { result, refusal, message } =
     typeof first.leader === "string" ? await send(network, first.leader, request) : first;
-  if (refusal !== undefined) throw peerError(refusal as ErrorCode, String(message));
+  if (refusal !== undefined) throw new KvorumError(refusal as ErrorCode, String(message));
   return Object(result);
 }
 

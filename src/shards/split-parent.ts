@@ -1,7 +1,6 @@
 import { KvorumError } from "../base/errors.ts";
 import { limits } from "../base/limits.ts";
 import type { Freeze } from "../engine/state/shard/ownership.ts";
-import { rulesAt } from "../engine/version.ts";
 import type { ClientVerification } from "../peers/actions/members.ts";
 import type { SplitPlan, SplitProgress } from "../peers/actions/operations.ts";
 import { encodeMemberMetadata } from "../peers/member-metadata.ts";
@@ -130,10 +129,10 @@ export class SplitParent {
   async #advance({ ticket, shard, first, isForced }: SplitPlan, learners: readonly Learner[]): Promise<void> {
     const { own, server } = this.#parts;
     if (!(await this.#areCaughtUp(ticket, learners))) return;
-    const force = isForced && rulesAt(server.replica.store.version).splitDiscardsHistory ? ["FORCE"] : [];
+    const force = isForced ? ["FORCE"] : [];
     if (!(await own.change("PREPARE", ticket, shard, first, ...force))) return;
     await own.call("KVORUM", "SPLITTABLE").catch((error: Error) => {
-      if (!isForced || !isForcible(this.#parts, error.message)) throw error;
+      if (!isForced || !isForcible(error.message)) throw error;
     });
     await untilReady(this.#parts, [...own.info.members, ...learners]);
     await sleep(server.clock, linkingMs);

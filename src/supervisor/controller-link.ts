@@ -5,7 +5,7 @@ import type { NodeConfig } from "../node/node-config.ts";
 import { NodeTls } from "../node/tls.ts";
 import type { Assignments, MachineReport } from "../peers/actions/machines.ts";
 import type { ActionName, ReplyOf } from "../peers/actions/table.ts";
-import { type Hello, protocolVersion } from "../peers/hello.ts";
+import { type Hello, releaseFields } from "../peers/hello.ts";
 import { ask, type PeerRequest } from "../peers/requests.ts";
 import { ClusterSecrets } from "../peers/secrets.ts";
 import { silentLogger } from "../platform/logger.ts";
@@ -180,6 +180,6 @@ export class ControllerLink {
     const [peer, run] = [this.announcedPeer, this.#run];
     const nonce = this.#platform.random.bytes(16).toString("hex");
     const identity = { cluster, id, incarnation: run, boot: 1, run, peer, client: peer };
-    return { protocol: protocolVersion, ...identity, purpose: "ask", twoProofs: true, nonce };
+    return { ...releaseFields, ...identity, purpose: "ask", nonce };
   }
 }

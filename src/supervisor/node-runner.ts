@@ -113,7 +113,6 @@ export class NodeRunner {
     this.node = node;
     this.#rejoin?.mark(node).catch((error: unknown) => logger.error(`--rejoin-marker: ${String(error)}`));
     if (member === undefined || config.memory) return;
-    // A supervisor of release 0.2.0 treats every message as "ready", so none may be sent earlier.
     if (this.#isHome && onAccess)
       node.ready.then(
         (isReady) => isReady && node.watchAccess(onAccess),

@@ -8,14 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { parseArchiveName } from "../../src/log/archive/archive-name.ts";
 import { Cluster } from "../support/cluster.ts";
 import { type RunOptions, runKvorum } from "../support/command-line.ts";
-import {
-  fifthRelease,
-  fourthRelease,
-  oldRelease,
-  requireRelease,
-  sixthRelease,
-  thirdRelease,
-} from "../support/old-release.ts";
+import { oldRelease, requirePreviousRelease } from "../support/old-release.ts";
 import { S3Server, s3Server } from "../support/s3-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { ShardedProcesses } from "../support/sharded-processes.ts";
@@ -90,39 +83,18 @@ test("a member's directory restores the state before a delete, also after later 
   assert.deepEqual(await cluster.call("n2", "GET", "random"), random);
 });
 
-for (const release of [thirdRelease, fourthRelease, fifthRelease, sixthRelease])
-  test(
-    `a killed member of release ${release} is a source`,
-    requireRelease(release, "the other tests use this release"),
-    async () => {
-      await using cluster = new Cluster(["n1", "n2"]);
-      cluster.program = oldRelease(release);
-      for (const id of ["n1", "n2"]) cluster.start(id);
-      await cluster.call("n1", "MSET", "a", "1", "b", "2");
-      await cluster.call("n2", "DEL", "a");
-      await cluster.kill("n2");
-      const source = cluster.directoryOf("n2");
-      const files = fingerprint(source);
-      const [index] = (await find(source, ["--command", "del"])).split(",");
-      const text = await output(["restore", source, "--data", cluster.directoryOf("n3"), "--before", index!]);
-      assert.match(text, /restored 2 keys/);
-      if (release === thirdRelease) assert.match(text, /has not recorded as committed/);
-      assert.deepEqual(fingerprint(source), files);
-    },
-  );
-
 test(
-  "dump-log and check print what release 0.2.0 prints, with shards and a write in parts",
-  requireRelease(thirdRelease, "the other tests use this release"),
+  "dump-log and check print what the previous release prints, with shards and a write in parts",
+  requirePreviousRelease("the other tests use this release"),
   async () => {
     await using cluster = new Cluster(["n1"]);
-    cluster.program = oldRelease(thirdRelease);
+    cluster.program = oldRelease();
     cluster.start("n1");
     await cluster.call("n1", "RPUSH", "list", ...Array.from({ length: 24 }, () => "x".repeat(900_000)));
     await cluster.kill("n1");
     const source = cluster.directoryOf("n1");
     const printedBefore = (...args: string[]): string =>
-      execFileSync(process.execPath, [oldRelease(thirdRelease), ...args], {
+      execFileSync(process.execPath, [oldRelease(), ...args], {
         encoding: "utf8",
         maxBuffer: 2 ** 27,
       });

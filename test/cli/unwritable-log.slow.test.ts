@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { readConfig } from "../../src/node/config.ts";
 import { startNode } from "../../src/node/index.ts";
 import { program, Running } from "../support/command-line.ts";
 import { reservePort } from "../support/ports.ts";
@@ -67,14 +66,8 @@ test("a logger that throws does not affect the node", async () => {
   const fail = (): never => {
     throw new Error("the log is full");
   };
-  const flags = { listen: "127.0.0.1:0", data: join(folder.path, "data") };
-  const { config } = readConfig({ flags, environment: {} });
-  const node = await startNode(config, { error: fail, info: fail, debug: fail });
-  try {
-    assert.equal(await node.ready, true);
-    using client = await RawClient.connect(Number(node.address.split(":")[1]));
-    await savesOn(client);
-  } finally {
-    await node.stop();
-  }
+  const logger = { error: fail, warn: fail, info: fail, debug: fail };
+  await using node = await startNode({ listen: "127.0.0.1:0", data: join(folder.path, "data"), logger });
+  using client = await RawClient.connect(node.port);
+  await savesOn(client);
 });

@@ -6,13 +6,11 @@ import { BadServer } from "../support/clients/bad-server.ts";
 import { type MockReply, status } from "../support/clients/replies.ts";
 
 /** Connects a client to the first of two shards, and returns the status queries that the second one gets. */
-async function queriesOfSecond(hasPushes: boolean): Promise<string[]> {
+async function queriesOfSecond(): Promise<string[]> {
   const start = (shard: number): Promise<BadServer> =>
     BadServer.start(([name, , option]) => {
       if (name === "HELLO") return undefined;
       if (name !== "KVORUM") return `shard ${shard}`;
-      const isOld = shard === 1 && !hasPushes;
-      if (isOld && option !== undefined) return "-ERR wrong number of arguments for 'kvorum|status' command";
       const map = servers.map(({ address }, at) => ({
         shard: at,
         first: at * 8192,
@@ -23,7 +21,7 @@ async function queriesOfSecond(hasPushes: boolean): Promise<string[]> {
         status("n", 1, "n", { n: servers[shard]!.address }) as Map<MockReply, MockReply>,
       );
       report.set("shard", shard).set("shards", JSON.stringify(map));
-      return isOld ? report : report.set("notify", Number(option !== undefined));
+      return report.set("notify", Number(option !== undefined));
     });
   await using first = await start(0);
   await using second = await start(1);
@@ -35,11 +33,7 @@ async function queriesOfSecond(hasPushes: boolean): Promise<string[]> {
 }
 
 test("a member of release 0.6.0 is asked for its status and its changes with one command", async () => {
-  assert.deepEqual(new Set(await queriesOfSecond(true)), new Set(["KVORUM STATUS NOTIFY"]));
-});
-
-test("a member of release 0.2.0 is asked again without NOTIFY", async () => {
-  assert.deepEqual(new Set(await queriesOfSecond(false)), new Set(["KVORUM STATUS NOTIFY", "KVORUM STATUS"]));
+  assert.deepEqual(new Set(await queriesOfSecond()), new Set(["KVORUM STATUS NOTIFY"]));
 });
 
 test("a scan is rejected if a member of release 0.6.0 covers only its shard and denies the map", async () => {

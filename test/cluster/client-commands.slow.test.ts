@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Cluster } from "../support/cluster.ts";
-import { oldRelease, requireRelease, thirdRelease } from "../support/old-release.ts";
 import type { RawClient } from "../support/server/raw-client.ts";
 import { keysInSlots, ShardedCluster } from "../support/shards.ts";
 import { until } from "../support/until.ts";
@@ -65,31 +64,3 @@ test("CLIENT LIST and KILL count a client once while its command runs in another
     assert.equal(await admin.call("EVAL", "return tostring(tonumber(ARGV[1]))", "0", id), id);
   assert.equal(await admin.call("CLIENT", "KILL", "NOT-NAME", "kvorum-link"), 2);
 });
-
-test(
-  "with a member of 0.2.0, CLIENT KILL names it and scripts count no subscribers",
-  requireRelease(thirdRelease, "no mixed cluster is tested"),
-  async () => {
-    await using cluster = new Cluster(["n1", "n2"]);
-    cluster.program = oldRelease(thirdRelease);
-    for (const id of ["n1", "n2"]) cluster.start(id);
-    for (const id of ["n1", "n2"]) await cluster.serving(id);
-    await cluster.call("n1", "SET", "ready", "1");
-    await cluster.kill("n1");
-    cluster.program = undefined;
-    cluster.start("n1", ...standalone);
-    await cluster.serving("n1");
-    await cluster.call("n1", "SET", "ready", "1");
-    using admin = await cluster.client("n1");
-    using listener = await cluster.client("n2");
-    await listener.call("SUBSCRIBE", "news");
-    await until(async () => String(await admin.call("PUBSUB", "NUMSUB", "news")) === "news,1");
-    assert.equal(await admin.call("EVAL", "return redis.call('PUBLISH', 'news', 'x')", "0"), 0);
-    assert.deepEqual(await listener.replies(1), [["message", "news", "x"]]);
-    assert.deepEqual(await listed(admin, "TYPE", "pubsub"), []);
-    assert.match(
-      String(await admin.call("CLIENT", "KILL", "TYPE", "pubsub")),
-      /n2 \(it runs an older release/,
-    );
-  },
-);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { inspect } from "node:util";
 import { KvClient } from "../../src/client/index.ts";
-import { startCluster, startNode } from "../../src/node/index.ts";
+import { startCluster } from "../../src/node/index.ts";
 import { call as callRest } from "../rest/calls.ts";
 import { runKvorum } from "../support/command-line.ts";
 import { RawClient } from "../support/server/raw-client.ts";
@@ -116,43 +116,3 @@ test("DD invalidates cached documents at another member, and queries are never c
   await client.call("FT.DROPINDEX", "i", "DD");
   assert.equal(await document.get("t"), null);
 });
-
-for (const memory of [false, true])
-  test(`the hold withholds search on a node ${memory ? "without" : "with"} a log`, async () => {
-    await using node = await startNode({ memory, engineVersionMax: 11 });
-    using client = await RawClient.connect(node.port, node.host);
-    const send = async (line: string): Promise<string> =>
-      String((await client.pipeline(line.split("; ").map((one) => one.split(" ")))).at(-1));
-    for (const line of ["MODULE LIST", "HELLO", "INFO everything"]) {
-      assert.match(await send(line), /ReJSON/);
-      assert.doesNotMatch(await send(line), /search/);
-    }
-    await send("ACL SETUSER joe on nopass +@all ~d:*");
-    for (const login of ["PING", "AUTH joe x"]) {
-      await send(login);
-      for (const line of [create, "FT.DROPINDEX i"])
-        for (const way of [line, `MULTI; ${line}; EXEC`, `EVAL return(redis.call(unpack(ARGV))) 0 ${line}`])
-          assert.match(
-            await send(way),
-            /'ft\.(create|dropindex)' needs a newer release than engine-version-max/,
-          );
-      assert.equal(await send("FT.SEARCH i *"), "-i: no such index");
-      assert.equal(await send("FT._LIST"), "");
-      // A script can store these errors, so they are those of the release without search.
-      for (const line of [
-        create,
-        "FT.DROPINDEX i",
-        "FT._LIST",
-        "FT.SEARCH i *",
-        "FT.INFO",
-        "KVORUM FOR joe FT.DROPINDEX i",
-      ]) {
-        const run = (script: string) => send(`EVAL ${script} 0 ${line}`);
-        assert.equal(
-          await run("return(redis.pcall(unpack(ARGV)).err)"),
-          "ERR Unknown Redis command called from script",
-        );
-        assert.match(await run("return{pcall(redis.acl_check_cmd,unpack(ARGV))}"), /Invalid command passed/);
-      }
-    }
-  });

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 import { Cluster } from "../support/cluster.ts";
 import { runKvorum } from "../support/command-line.ts";
-import { oldRelease, requireRelease, secondRelease } from "../support/old-release.ts";
+import { oldRelease, requirePreviousRelease } from "../support/old-release.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { until } from "../support/until.ts";
 
@@ -105,10 +105,10 @@ test("settings change while writes are paused, in MULTI and without a quorum", a
 
 test(
   "settings reach old and new members, and survive a rolling upgrade and a full restart",
-  requireRelease(secondRelease, "the bridge is tested only against itself"),
+  requirePreviousRelease("the other tests of this file"),
   async () => {
     await using cluster = new Cluster(ids);
-    cluster.program = oldRelease(secondRelease);
+    cluster.program = oldRelease();
     for (const id of ids) cluster.start(id);
     await cluster.call("n1", "SET", "a", "1");
     await set(cluster, "n1", "maxmemory", "1gb", "maxmemory-policy", "allkeys-lfu", events, "Kg");

@@ -6,16 +6,7 @@ import { engineVersionMax } from "../../src/engine/version.ts";
 import { whileBlocked } from "../support/blocked-workers.ts";
 import { Cluster } from "../support/cluster.ts";
 import { endpoint, endpoints, ids } from "../support/etcd/members.ts";
-import {
-  fifthRelease,
-  fourthRelease,
-  hasOlderEngine,
-  oldRelease,
-  requireRelease,
-  secondRelease,
-  sixthRelease,
-  thirdRelease,
-} from "../support/old-release.ts";
+import { oldRelease, previous, requirePreviousRelease } from "../support/old-release.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { until } from "../support/until.ts";
@@ -68,18 +59,17 @@ async function prepare(client: KvClient): Promise<string> {
   return String(await client.call("SCRIPT", "LOAD", script));
 }
 
-for (const release of [secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease])
-  test(
-    `a rolling upgrade from ${release} keeps every data type, scripts, blocked clients, watches and leases in use`,
-    requireRelease(release, "test/golden.test.ts opens its data"),
-    (t) => upgradeUnderLoad(t, release),
-  );
+test(
+  `a rolling upgrade from ${previous.name} keeps every data type, scripts, blocked clients, watches and leases in use`,
+  requirePreviousRelease("test/golden.test.ts opens its data"),
+  upgradeUnderLoad,
+);
 
-async function upgradeUnderLoad(t: TestContext, release: string): Promise<void> {
+async function upgradeUnderLoad(t: TestContext): Promise<void> {
   await using cluster = new Cluster(ids);
   const start = (id: string, ...options: string[]) =>
     cluster.start(id, "--cluster", cluster.list, "--etcd-listen", endpoint(cluster, id), ...options);
-  cluster.program = oldRelease(release);
+  cluster.program = oldRelease();
   for (const id of ids) start(id);
   for (const id of ids) await cluster.serving(id);
   // A node that is never restarted gets the same commands, and supplies the expected replies.
@@ -129,7 +119,7 @@ async function upgradeUnderLoad(t: TestContext, release: string): Promise<void> 
         assert.equal(await cluster.stop(id), 0);
         start(id, "--state-check-interval", "1");
         await cluster.serving(id);
-        if (id !== ids.at(-1) || !hasOlderEngine(release)) return;
+        if (id !== ids.at(-1)) return;
         for (const each of ids)
           await cluster.logs(each, new RegExp(`upgraded to engine version ${engineVersionMax}:`));
       });

@@ -4,7 +4,6 @@ import { SimDisk } from "../../sim/disk/disk.ts";
 import { Prng } from "../../sim/prng.ts";
 import { Engine } from "../../src/engine/engine.ts";
 import { DataDirectory } from "../../src/log/directory/data-directory.ts";
-import { publicReplica } from "../../src/node/public-replica.ts";
 import { silentLogger as logger } from "../../src/platform/logger.ts";
 import { DurableMember } from "../../src/replica/durable-member.ts";
 import { MortalClock, TestClient } from "../support/replica/durable-run.ts";
@@ -36,17 +35,4 @@ test("the replica rejects commands during recovery, and the same object serves t
   await durable.start();
   assert.equal(await client.call("SET", "key", "value"), "+OK\r\n");
   assert.equal(replica.leads, true);
-});
-
-test("the public replica keeps the members of earlier releases", async (t) => {
-  const durable = await unstarted();
-  t.after(() => durable.close(false));
-  const replica = publicReplica(durable.replica);
-  const { store } = replica;
-  await durable.start();
-  await new TestClient({ member: replica }).call("SET", "key", "value");
-  assert.equal(replica.revisionOf(0, Buffer.from("key")), store.revision);
-  assert.equal(replica.isFull, false);
-  assert.equal(replica.changes, store.history);
-  for (const name of ["eviction", "events", "users"] as const) assert.equal(replica[name], store[name]);
 });

@@ -7,7 +7,6 @@ import { Worker } from "node:worker_threads";
 import { Redis } from "ioredis";
 import { settingTypesPath, settingTypesSource } from "../../scripts/setting-types.ts";
 import { engineVersionMax } from "../../src/engine/version.ts";
-import { readConfig } from "../../src/node/config.ts";
 import { type NodeOptions, startCluster, startNode } from "../../src/node/index.ts";
 import { silentLogger } from "../../src/platform/logger.ts";
 import { RawClient } from "../support/server/raw-client.ts";
@@ -101,7 +100,7 @@ test("invalid options are rejected with their names", async () => {
   const cases: readonly (readonly [unknown, RegExp])[] = [
     [{ maxmemory: "lots" }, /^maxmemory \(.*\): expected a number of bytes.*got "lots"$/],
     [{ etcdLsiten: 0 }, /^etcdLsiten \(option\): there is no such setting; did you mean etcdListen\?$/],
-    [{ engineVersionMax: 9 }, /from 10 on .*cannot be undone to a release before 0.4.0.*got "?9/],
+    [{ engineVersionMax: 11 }, /from 12 on .*only an upgrade from 0.6.0 can be undone.*got "?11/],
     [{ port: 6379 }, /did you mean listen\?/],
     [{ requirepass: false }, /^requirepass \(option\): expected text.*got false$/],
     [{ data: new URL("file:///data") }, /^data \(option\): expected a directory, got an object$/],
@@ -199,13 +198,4 @@ test("a node runs in a worker thread, which exits after stop", async () => {
   assert.equal(await call(address, "INCR", "count"), 1);
   worker.postMessage("stop");
   assert.deepEqual(await once(worker, "exit"), [0]);
-});
-
-test("the signature of earlier releases still works", async () => {
-  const { config } = readConfig({ flags: { memory: true, listen: "127.0.0.1:0" }, environment: {} });
-  const node = await startNode(config, silentLogger);
-  assert.equal(await node.ready, true);
-  assert.equal(await call({ host: "127.0.0.1", port: Number(node.address.split(":")[1]) }, "PING"), "PONG");
-  await node.stop();
-  assert.equal(await node.stopped, undefined);
 });

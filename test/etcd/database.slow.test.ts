@@ -4,13 +4,11 @@ import { test } from "node:test";
 import { Cluster } from "../support/cluster.ts";
 import { runKvorum } from "../support/command-line.ts";
 import { endpoint, ids } from "../support/etcd/members.ts";
-import { oldRelease, requireRelease, secondRelease } from "../support/old-release.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { poll } from "../support/until.ts";
 
 /** The setting `etcd-database` in clusters of real processes. */
 
-const needsRelease = requireRelease(secondRelease, "test/etcd/database.test.ts moves keys on one node");
 const object = { key: btoa("/registry/object"), value: btoa("value") };
 
 function start(cluster: Cluster, id: string, ...flags: readonly string[]): void {
@@ -74,14 +72,12 @@ test("members with different flags agree on the database, and a backup keeps it"
   assert.deepEqual(await read(restored, "n1"), stored);
 });
 
-test("an upgrade that adds the flag serves the old keys until they are moved", needsRelease, async () => {
+test("a restart that adds the flag serves the old keys until they are moved", async () => {
   await using cluster = new Cluster(ids);
-  cluster.program = oldRelease(secondRelease);
   for (const id of ids) start(cluster, id, "--cluster", cluster.list);
   await etcd(cluster, "n1", "put", object);
   const stored = await read(cluster, "n1");
 
-  cluster.program = undefined;
   for (const id of ids) {
     await cluster.stop(id);
     start(cluster, id, "--cluster", cluster.list, "--etcd-database", "15");

@@ -7,7 +7,6 @@ import { holdsForRange } from "../../src/engine/etcd/compare.ts";
 import { evaluateRanges } from "../../src/engine/etcd/range-compares.ts";
 import { RangeReader, sliceBudget } from "../../src/engine/etcd/range-reader.ts";
 import { readTransaction } from "../../src/engine/etcd/requests.ts";
-import { etcdRefusalWhileUpgrading } from "../../src/engine/etcd/upgrade-check.ts";
 import { withoutPauses } from "../../src/engine/executor/long/budget.ts";
 import { encodeArguments } from "../../src/engine/executor/transaction.ts";
 import { introducedIn } from "../../src/engine/version.ts";
@@ -159,23 +158,14 @@ test("an old log entry whose reply was too long stays without effect when it is 
   assert.equal(c.run("EXISTS", "done"), "1");
 });
 
-test("a transaction that exceeds the work limit is rolled back, and is not proposed during an upgrade", () => {
+test("a transaction that exceeds the work limit is rolled back", () => {
   // Sorting long values reaches the limit in little time.
-  const fill = (version: number): EngineClient => filled(version, 200, "v".repeat(5_000));
+  const c = filled(current, 200, "v".repeat(5_000));
   const ranges = nested(60, 60, (i) => ({ request_range: expensiveRanges.sorted!(i) }));
   const request = { success: [putOp("undone"), ...ranges] };
-  const c = fill(current);
   c.run("KVORUM", "SCRIPTTIME", 1_000);
   assert.throws(() => etcdTxn(c, request), /ETCD 8 .* too much data/);
   assert.equal(c.run("EXISTS", "undone"), "0");
-
-  const { engine } = fill(old);
-  const refusal = (txn: Txn) =>
-    etcdRefusalWhileUpgrading(engine, commandOf(["ETCD", "TXN", ""]), argumentsOf(txn));
-  assert.match(refusal(request), /too much data/);
-  assert.match(refusal({ success: nested(100, 100, (i) => putOp(`k${i}`)) }), /too many operations/);
-  assert.match(refusal({ success: [putOp("k".repeat(70_000))] }), /key is too long/);
-  assert.equal(refusal({ success: [{ request_range: allKeys }], failure: ranges }), "");
 });
 
 test("a repeated range is read once, and again after a write", () => {

@@ -10,9 +10,8 @@ import { HpackDecoder } from "../../src/etcd/http2/hpack.ts";
 import { HpackError } from "../../src/etcd/http2/huffman.ts";
 import { decode, encode } from "../../src/etcd/messages/codec.ts";
 import { fieldsOf, type MessageName } from "../../src/etcd/messages/schema.ts";
-import { headBytesOf } from "../../src/peers/codec.ts";
+import { headBytes } from "../../src/peers/codec.ts";
 import { PeerDecoder } from "../../src/peers/decoder.ts";
-import { frameFormatMax } from "../../src/peers/hello.ts";
 import { crc32 } from "../../src/platform/crc32.ts";
 import * as replies from "../../src/protocol/reply-decoder.ts";
 import * as requests from "../../src/protocol/request-decoder.ts";
@@ -113,11 +112,10 @@ function framesIn(chunks: readonly Buffer[]): string[] {
 
 /** Recomputes the checksums of a peer frame, so that its contents are decoded. */
 function withChecksums(frame: Buffer): Buffer {
-  const head = headBytesOf(frameFormatMax);
-  if (frame.length < head) return frame;
-  writeU32(frame, 4, frame.length - head);
-  writeU32(frame, 8, crc32(frame, head, frame.length));
-  writeU32(frame, 0, crc32(frame, 4, head));
+  if (frame.length < headBytes) return frame;
+  writeU32(frame, 4, frame.length - headBytes);
+  writeU32(frame, 8, crc32(frame, headBytes, frame.length));
+  writeU32(frame, 0, crc32(frame, 4, headBytes));
   return frame;
 }
 

@@ -6,7 +6,7 @@ import { parseAllDocuments } from "yaml";
 import { readConfig } from "../../src/node/config.ts";
 import { ApiServer, apiServer, memberFlags } from "../etcd/api-server.ts";
 import { Running } from "../support/command-line.ts";
-import { sixthRelease } from "../support/old-release.ts";
+import { previous } from "../support/old-release.ts";
 import { findProgram, requireRight } from "../support/programs.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { reserveSubnet } from "../support/subnet.ts";
@@ -53,7 +53,7 @@ function environmentOf(variables: readonly Variable[]): Record<string, string> {
 }
 
 test(
-  "overrides pass a strict dry run and an installation, and survive an upgrade from 0.5.0",
+  "overrides pass a strict dry run and an installation, and survive an upgrade from the previous release",
   needs,
   async () => {
     const host = `${reserveSubnet()}.1`;
@@ -105,9 +105,9 @@ test(
 
     using folder = new TemporaryFolder();
     execFileSync("tar", ["-xC", folder.path], {
-      input: execFileSync("git", ["archive", sixthRelease, "deploy/helm"]),
+      input: execFileSync("git", ["archive", previous.commit, "deploy/helm"]),
     });
-    // Helm 3 applies on the client side, which accepts duplicates. Helm 4 continues to do so for such a release.
+    // Helm 3 applies on the client side, and Helm 4 continues to do so for such a release.
     await helm("install", "old", join(folder.path, "deploy/helm"), "--server-side=false");
     for (const mode of ["auto", "auto", "true"]) {
       await helm("upgrade", "old", "deploy/helm", `--server-side=${mode}`);

@@ -3,7 +3,6 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import type { Redis } from "ioredis";
-import { startNode } from "../../src/node/index.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { valueTypes } from "../../src/rdb/value.ts";
 import { RdbWriter } from "../../src/rdb/write-file.ts";
@@ -57,18 +56,6 @@ test("filters are imported from a server and from its export bit for bit, and ve
       /^another value .*, 1 key: "large"/,
     );
   }
-});
-
-test("a destination without Bloom filters is named as the cause, and keeps its keys", async () => {
-  await using origin = await LiveServer.start();
-  await using target = await startNode({ memory: true, engineVersionMax: 11 });
-  await using theirs = connect(origin.port);
-  await using ours = connect(target.port);
-  await fill(theirs);
-  await ours.set("large", "v");
-  const { code, stderr } = await importFrom(`redis://127.0.0.1:${origin.port}`, target.port);
-  assert.match(stderr, /^the cluster lacks the Bloom filters of Redis.*, 2 keys/);
-  assert.deepEqual([code, await ours.get("large")], [1, "v"]);
 });
 
 test("the filters of Valkey and of old releases are reported, and an AOF does not create parts of them", async () => {

@@ -7,7 +7,6 @@ import type { PushMessage } from "../../src/protocol/push-message.ts";
 import type { TopicKind } from "../../src/pubsub/contract.ts";
 import { PubSubHub } from "../../src/pubsub/hub.ts";
 import { Subscriptions } from "../../src/pubsub/subscriptions.ts";
-import { LegacyBridge } from "../../src/server/settings/legacy-bridge.ts";
 import { Chance } from "../support/chance.ts";
 import { TurnClock } from "../support/server/turn-clock.ts";
 
@@ -189,31 +188,4 @@ test("messages from a faulty member are dropped, along with its counts", () => {
   assert.equal(hub!.topics.channel.find("a")?.count, 1);
   setting.relays[0]!.listener.relayed("n2", Buffer.from([9, 9, 9]));
   assert.equal(hub!.topics.channel.find("a"), undefined);
-});
-
-test("members agree on a setting that is changed several times in one millisecond", () => {
-  const setting = new Setting(1);
-  const values = ["", "", ""];
-  const bridges = setting.hubs.map(
-    (hub, i) =>
-      new LegacyBridge({
-        relay: hub.settingRelay,
-        clock: setting.clock,
-        isActive: () => true,
-        onValues: (received) => void values.splice(i, 1, received["notify-keyspace-events"]!),
-        onLeaderEvicts() {},
-      }),
-  );
-  const classes = (): string[] => values;
-  const choose = (member: number, value: string): void => {
-    values[member] = value;
-    bridges[member]!.sendValues({ "notify-keyspace-events": value });
-  };
-  choose(0, "g");
-  choose(1, "x");
-  setting.rest();
-  assert.deepEqual(classes(), ["x", "x", "x"]);
-  choose(2, "e");
-  setting.rest();
-  assert.deepEqual(classes(), ["e", "e", "e"]);
 });

@@ -1,10 +1,10 @@
+import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Side } from "../differential/waiting.ts";
 import { generate, type Step } from "../differential/waiting-steps.ts";
 import { Chance } from "../support/chance.ts";
 import { redis, startRedis } from "../support/redis-server.ts";
 import { Comparison, type Program } from "./comparison.ts";
-import { blockingCorrections } from "./corrections.ts";
 import { requireServers, startServers } from "./servers.ts";
 
 /** By the first letter of a key: a push to the key `K`, and commands that would see or remove its element. */
@@ -47,9 +47,9 @@ function blockingProgram(steps: readonly Step[]): Program {
   };
 }
 
-test("blocked clients keep the results of each release", requireServers(redis), async (t) => {
+test("blocked clients keep the results of the previous release", requireServers(redis), async (t) => {
   await using servers = await startServers(startRedis, { ids: ["n1", "n2", "n3"] });
-  const comparison = new Comparison(blockingCorrections);
+  const comparison = new Comparison();
   for (let seed = 1; seed <= 4; seed++) {
     const steps = generate(seed, "news");
     await t.test(`seed ${seed}`, () => comparison.run(servers, blockingProgram(steps)));
@@ -57,7 +57,5 @@ test("blocked clients keep the results of each release", requireServers(redis), 
       comparison.run(servers, blockingProgram(withPipelinedPushes(steps, new Chance(seed)))),
     );
   }
-  for (const [release, count] of comparison.confirmed)
-    t.diagnostic(`${count} results of ${release} are confirmed`);
-  await t.test("each correction is needed", () => comparison.assertAllCorrectionsUsed());
+  assert.ok(comparison.confirmed > 0);
 });

@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import type { Address } from "../../src/base/address.ts";
-import type { Correction } from "./corrections.ts";
 
 /** The result of one action of a program, usually the reply to a command. */
 export interface Outcome {
@@ -19,70 +18,45 @@ export type Program = (addresses: readonly Address[]) => AsyncGenerator<Outcome,
 export interface Servers {
   readonly redis: readonly Address[];
   readonly current: readonly Address[];
-  /** By commit. */
-  readonly releases: ReadonlyMap<string, readonly Address[]>;
+  readonly previous: readonly Address[];
 }
 
-/** Checks that the working tree gives the results of each release, except where it corrects them to those of Redis. */
+/** Checks that the working tree gives the results of the previous release, or corrects them to those of Redis. */
 export class Comparison {
-  /** How many results of each release equaled those of Redis and of the working tree. */
-  readonly confirmed: Map<string, number> = new Map();
-  /** The results in which the working tree and a release differ from Redis in the same way. */
+  /** How many results were the same on all three servers. */
+  confirmed = 0;
+  /** The results in which the working tree and the previous release differ from Redis in the same way. */
   readonly uncorrected: string[] = [];
-  readonly #corrections: readonly Correction[];
-  readonly #unused: Set<Correction>;
 
-  constructor(corrections: readonly Correction[]) {
-    this.#corrections = corrections;
-    this.#unused = new Set(corrections);
-  }
-
-  /** Runs a program on all servers in lockstep. A release drops out once its data may differ from that of Redis. */
-  async run(servers: Servers, program: Program): Promise<void> {
-    const [redis, current] = [program(servers.redis), program(servers.current)];
-    const releases = new Map([...servers.releases].map(([commit, members]) => [commit, program(members)]));
-    const runs = [redis, current, ...releases.values()];
+  /** Runs a program on all servers in lockstep, until their data may differ. */
+  async run({ redis, previous, current }: Servers, program: Program): Promise<void> {
+    const runs = [redis, previous, current].map(program);
     try {
-      while (releases.size > 0) {
-        const [expected, actual, ...old] = await Promise.all(
-          [redis, current, ...releases.values()].map(next),
-        );
-        for (const [i, release] of [...releases.keys()].entries()) {
-          const mayContinue = this.#check(release, old[i]!, expected!, actual!);
-          if (!mayContinue || expected === end) releases.delete(release);
-        }
+      for (;;) {
+        const [expected, old, actual] = await Promise.all(runs.map(next));
+        if (!this.#check(expected!, old!, actual!) || expected === end) return;
       }
     } finally {
       await Promise.all(runs.map((run) => run.return()));
     }
   }
 
-  assertAllCorrectionsUsed(): void {
-    const unused = [...this.#unused].map(({ title }) => title);
-    assert.deepEqual(unused, [], `no program needs these entries of corrections.ts: ${unused.join("; ")}`);
-  }
-
-  /** Returns whether the release still has the same data as Redis. */
-  #check(release: string, old: Outcome, expected: Outcome, actual: Outcome): boolean {
+  /** Returns whether all servers still have the same data. */
+  #check(expected: Outcome, old: Outcome, actual: Outcome): boolean {
     const fail = (problem: string): never => {
-      const results = { Redis: expected, [release]: old, "working tree": actual };
+      const results = { Redis: expected, "previous release": old, "working tree": actual };
       const lines = Object.entries(results).map(([name, { result }]) => `${name}: ${excerpt(result)}`);
       assert.fail([problem, excerpt(expected.action), ...lines].join("\n"));
     };
     if (matches(expected, old)) {
-      if (!matches(expected, actual)) fail(`regression: ${release} gave the result of Redis`);
-      this.confirmed.set(release, (this.confirmed.get(release) ?? 0) + 1);
+      if (!matches(expected, actual)) fail("regression: the previous release gave the result of Redis");
+      this.confirmed++;
       return true;
     }
-    if (matches(expected, actual)) {
-      const correction = this.#corrections.find(
-        (each) => each.release === release && each.action.test(old.action) && each.result.test(old.result),
-      );
-      this.#unused.delete(
-        correction ?? fail(`a result of ${release} was corrected: add it to corrections.ts`),
-      );
-    } else if (matches(old, actual)) this.uncorrected.push(excerpt(actual.result));
-    else fail(`a result of ${release} has changed, but not to that of Redis`);
+    if (!matches(expected, actual)) {
+      if (!matches(old, actual)) fail("a result has changed, but not to that of Redis");
+      this.uncorrected.push(excerpt(actual.result));
+    }
     return [old, expected, actual].every(({ isReadOnly }) => isReadOnly);
   }
 }

@@ -11,7 +11,6 @@ import { redis8, startRedis8 } from "../support/redis-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { Comparison, type Program } from "./comparison.ts";
 import { conversationProgram, modes } from "./conversations.ts";
-import { commandCorrections, containerCorrections } from "./corrections.ts";
 import { type LargeProgram, largePrograms } from "./large-programs.ts";
 import { requireServers, startServers } from "./servers.ts";
 
@@ -46,28 +45,24 @@ async function peakMiB({ host, port }: Address): Promise<number> {
   return Math.ceil(memoryOf(Number(pid)).peakBytes / 1_048_576);
 }
 
-test("large programs keep the results of each release in 512 MiB", needsServers, async (t) => {
-  const comparison = new Comparison(containerCorrections);
+test("large programs keep the results of the previous release in 512 MiB", needsServers, async (t) => {
+  const comparison = new Comparison();
   for (const [name, program] of Object.entries(largePrograms))
     await t.test(name, async () => {
       await using servers = await startInContainers();
       await comparison.run(servers, containerProgram(name, program));
       assert.deepEqual(comparison.uncorrected.splice(0), []);
       // Nothing enforces the limit here. A program in which a release exceeds it never worked, and must be made smaller.
-      for (const [version, [address]] of [
-        ...servers.releases,
-        ["the working tree", servers.current] as const,
-      ]) {
-        const peak = await peakMiB(address!);
-        assert.ok(peak <= containerMiB, `${version} used ${peak} MiB`);
+      for (const version of ["previous", "current"] as const) {
+        const peak = await peakMiB(servers[version][0]!);
+        assert.ok(peak <= containerMiB, `the ${version} release used ${peak} MiB`);
       }
     });
-  await t.test("each correction is needed", () => comparison.assertAllCorrectionsUsed());
 });
 
-test("generated commands keep the results of each release in 512 MiB", needsServers, async (t) => {
+test("generated commands keep the results of the previous release in 512 MiB", needsServers, async (t) => {
   await using servers = await startInContainers();
-  const comparison = new Comparison(commandCorrections);
+  const comparison = new Comparison();
   for (const [name, mode] of Object.entries(modes))
     for (let seed = 101; seed <= 105; seed++)
       await t.test(`seed ${seed}, ${name}`, () =>

@@ -3,19 +3,16 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { formatAddress } from "../../src/base/address.ts";
 import { KvClient } from "../../src/client/api/client.ts";
-import { engineVersionHoldMin, engineVersionMax, introducedIn } from "../../src/engine/version.ts";
+import { engineVersionMax } from "../../src/engine/version.ts";
 import { whileBlocked } from "../support/blocked-workers.ts";
 import { runKvorum } from "../support/command-line.ts";
-import { oldRelease, releases, requireRelease } from "../support/old-release.ts";
+import { oldRelease, previous, requirePreviousRelease } from "../support/old-release.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { ShardedProcesses } from "../support/sharded-processes.ts";
 import { outputOf } from "../support/sharded-tools.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { until } from "../support/until.ts";
 
-const earlier = releases.filter(
-  ({ engineVersion }) => engineVersion >= engineVersionHoldMin && engineVersion < engineVersionMax,
-);
 /** Hash tags in the first, second and last quarter of the slots. */
 const tags = ["{b}", "{c}", "{a}"];
 
@@ -101,25 +98,19 @@ async function checkRestore(
   await checkData(client, rounds);
 }
 
-for (const [previous, shards] of earlier.flatMap(
-  (release) =>
-    [
-      [release, 0],
-      [release, 2],
-    ] as const,
-))
+for (const shards of [0, 2])
   test(
-    `engine-version-max lets a cluster ${shards > 0 ? "with" : "without"} shards return to ${previous.commit} under load`,
-    requireRelease(previous.commit, "test/shards/version-hold.slow.test.ts checks the engine version"),
+    `engine-version-max lets a cluster ${shards > 0 ? "with" : "without"} shards return to ${previous.name} under load`,
+    requirePreviousRelease("test/shards/version-hold.slow.test.ts checks the engine version"),
     async (t) => {
       using folder = new TemporaryFolder();
       const backups = join(folder.path, "backups");
-      // With an LFU policy, the new release has statistics that it must keep out of its files.
+      // With an LFU policy, snapshots include access statistics.
       const args = "--maxmemory 1gb --maxmemory-policy allkeys-lfu --state-check-interval 1".split(" ");
       await using cluster = new ShardedProcesses({ shards, args });
       // The previous release keeps the variable, as it would after an operator has only changed the program.
       const hold = { KVORUM_ENGINE_VERSION_MAX: String(previous.engineVersion) };
-      const old = { program: oldRelease(previous.commit), environment: hold };
+      const old = { program: oldRelease(), environment: hold };
       const held = { environment: { ...hold, KVORUM_BACKUP_DIR: backups, KVORUM_BACKUP_LOG_INTERVAL: "1" } };
       const addresses = cluster.founders.map((id) => cluster.addressOf(id));
       await Promise.all(
@@ -151,7 +142,6 @@ for (const [previous, shards] of earlier.flatMap(
         for (const id of ["n1", "n2"]) await restart(id, held);
         // The backup that n3 writes at its start then has the samples.
         await writeSamples(client);
-        if (previous.engineVersion < introducedIn.idempotentEntries) await checkWithheld(cluster);
         await restart("n3", held);
       });
 
@@ -217,17 +207,4 @@ async function untilStateChecked(cluster: ShardedProcesses, { host, port }: { ho
   const applied = await read("applied");
   await cluster.until(async () => (await read("state_check_index")) > applied);
   assert.equal(await read("state_repairs"), 0);
-}
-
-/** Checks that an upgraded member names the older one in a script's error, and that both store the same text. */
-async function checkWithheld(cluster: ShardedProcesses): Promise<void> {
-  const { host, port } = cluster.addressOf("n1");
-  using upgraded = await RawClient.connect(port, host);
-  const script = `local failure = redis.pcall('xinsert', KEYS[1], '1-0', 'field', 'value')
-    redis.call('set', KEYS[1], failure.err)
-    return failure`;
-  const session = Number(await upgraded.call("SESSION", "OPEN", 600_000));
-  const reply = await upgraded.call("SESSION", "ID", session, 1, 1, "EVAL", script, 1, "{b}failure");
-  assert.match(String(reply), /from script \('xinsert' needs a newer release than n3 runs/);
-  for (const id of cluster.founders) await untilStateChecked(cluster, cluster.addressOf(id));
 }

@@ -1,28 +1,12 @@
 import type { Address } from "../../src/base/address.ts";
 import { Cluster } from "../support/cluster.ts";
-import {
-  fifthRelease,
-  fourthRelease,
-  oldRelease,
-  requireRelease,
-  seventhRelease,
-  sixthRelease,
-  thirdRelease,
-} from "../support/old-release.ts";
+import { oldRelease, requirePreviousRelease } from "../support/old-release.ts";
 import type { RedisServer } from "../support/redis-server.ts";
 import type { Servers } from "./comparison.ts";
 
-export const releases: readonly string[] = [
-  thirdRelease,
-  fourthRelease,
-  fifthRelease,
-  sixthRelease,
-  seventhRelease,
-];
-
-/** Returns test options that skip a test unless a Redis and the sources of all releases are available. */
+/** Returns test options that skip a test unless a Redis and the previous release are available. */
 export function requireServers(redis: { readonly skip: string | false }): { skip: string | false } {
-  return { skip: redis.skip || requireRelease(thirdRelease, "test/differential compares with Redis").skip };
+  return { skip: redis.skip || requirePreviousRelease("test/differential compares with Redis").skip };
 }
 
 interface Deployment {
@@ -31,23 +15,25 @@ interface Deployment {
   readonly nodeOptions?: readonly string[];
 }
 
-/** Starts a Redis, and a durable cluster of each release and of the working tree. Dispose of the result to stop them. */
+/** Starts a Redis, and a durable cluster of the previous release and of the working tree. Dispose of the result to stop them. */
 export async function startServers(
   startRedis: () => Promise<RedisServer>,
   { ids, flags = [], nodeOptions = [] }: Deployment,
 ): Promise<Servers & AsyncDisposable> {
-  const programs = [undefined, ...releases.map(oldRelease)];
+  const programs = [undefined, oldRelease()];
   const redis = await startRedis();
   const clusters = programs.map((program) => Object.assign(new Cluster(ids), { program, nodeOptions }));
   const stop = async (): Promise<void> => {
     await Promise.all([redis, ...clusters].map((server) => server[Symbol.asyncDispose]()));
   };
   try {
-    const [current, ...old] = await Promise.all(clusters.map((cluster) => startMembers(cluster, ids, flags)));
+    const [current, previous] = await Promise.all(
+      clusters.map((cluster) => startMembers(cluster, ids, flags)),
+    );
     return {
       redis: [{ host: "127.0.0.1", port: redis.port }],
       current: current!,
-      releases: new Map(releases.map((commit, i) => [commit, old[i]!])),
+      previous: previous!,
       [Symbol.asyncDispose]: stop,
     };
   } catch (error) {

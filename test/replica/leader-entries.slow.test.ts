@@ -1,11 +1,12 @@
 import { strict as assert } from "node:assert";
 import { test } from "node:test";
 import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
-import { engineVersionMax, introducedIn } from "../../src/engine/version.ts";
-import { snapshotFormat } from "../../src/log/snapshots/snapshot-file.ts";
+import { engineVersionMax, introducedIn, previousRelease } from "../../src/engine/version.ts";
 import { ClusterRun } from "../support/replica/cluster-run.ts";
 import type { MortalClock } from "../support/replica/durable-run.ts";
 import { until } from "../support/until.ts";
+
+const previous = previousRelease.engineVersion;
 
 test("the engine version is raised once all members know a higher one, learners too", async () => {
   const cluster = await ClusterRun.start(["n1", "n2", "n3"]);
@@ -15,20 +16,20 @@ test("the engine version is raised once all members know a higher one, learners 
   await cluster.close();
 
   await using mixed = new ClusterRun(["n1", "n2", "n3"]);
-  mixed.engineVersions.set("n2", 1).set("n3", 1);
+  mixed.engineVersions.set("n2", previous).set("n3", previous);
   for (const id of ["n1", "n2", "n3"]) await mixed.startNode(id);
   const client = mixed.nodes.get(await mixed.leader())!.client();
   for (let i = 0; i < 20; i++) assert.equal(await client.call("SET", `k${i}`, "v"), "+OK\r\n");
   await mixed.settled();
-  for (const { engine } of mixed.nodes.values()) assert.equal(engine.version, 1);
+  for (const { engine } of mixed.nodes.values()) assert.equal(engine.version, previous);
   mixed.engineVersions.clear();
   await until(() => [...mixed.nodes.values()].every(({ engine }) => engine.version === engineVersionMax));
 });
 
-test("an engine version that was proposed but not committed locks out no member of an older release", async () => {
+test("an engine version that was proposed but not committed locks out no member of the previous release", async () => {
   await using cluster = new ClusterRun(["n1", "n2", "n3"]);
   const ids = ["n1", "n2", "n3"];
-  for (const id of ids) cluster.engineVersions.set(id, 1);
+  for (const id of ids) cluster.engineVersions.set(id, previous);
   for (const id of ids) await cluster.startNode(id);
   const old = await cluster.leader();
   const { member } = cluster.nodes.get(old)!.durable;
@@ -41,7 +42,7 @@ test("an engine version that was proposed but not committed locks out no member 
   cluster.loses = () => false;
   await until(() => member.status.leaderId !== undefined && member.status.leaderId !== old);
   await cluster.settled();
-  await until(() => member.engineVersion === 1);
+  await until(() => member.engineVersion === previous);
 });
 
 test("a single node serves its first client with the newest engine version", async () => {
@@ -50,24 +51,15 @@ test("a single node serves its first client with the newest engine version", asy
   assert.equal(node.engine.version, engineVersionMax);
 });
 
-test("snapshots have the format that members of the old release read until all know the new one", async () => {
-  await using cluster = new ClusterRun(["n1", "n2", "n3"], { segmentBytes: 64 * 1024 });
-  cluster.engineVersions.set("n1", 1).set("n2", 1).set("n3", 1);
-  for (const id of ["n1", "n2", "n3"]) await cluster.startNode(id);
-  const { leader, late } = await cluster.leaveBehind();
-  const formatOf = (): unknown => {
-    const files = [...cluster.disks.get(leader.durable.member.status.id)!.snapshotFiles()];
-    const newest = files.filter(([path]) => path.endsWith(".snapshot")).at(-1)![1];
-    return /"format":(\d)/.exec(newest.toString("latin1"))![1];
-  };
-  assert.equal(formatOf(), "2");
-  await cluster.startNode(late);
-  await cluster.settled();
-  cluster.engineVersions.clear();
-  await until(() => leader.engine.version === engineVersionMax);
-  await leader.client().call("SET", "point", "v", "PXAT", "4000000000000");
-  await leader.durable.save(true);
-  assert.equal(formatOf(), String(snapshotFormat));
+test("no client's entry is applied under the rules of a release before the previous one", async () => {
+  await using cluster = new ClusterRun(["n1", "n2", "n3"]);
+  // A new cluster begins at engine version 1, and the release of n3 remains unknown.
+  cluster.engineVersions.set("n3", undefined);
+  const nodes = [await cluster.startNode("n1"), await cluster.startNode("n2")];
+  const depth = "local most local function f(n) most = n f(n + 1) end pcall(f, 1) return most";
+  const replies = await Promise.all(nodes.map((node) => node.client().call("EVAL", depth, "0")));
+  for (const reply of replies) assert.ok(Number(reply.slice(1)) > 16_384, reply);
+  for (const { engine } of nodes) assert.equal(engine.version, previous);
 });
 
 test("all members correct wall time at the same entry when the leader's clock was set, and keys expire by it", async () => {

@@ -1,6 +1,6 @@
 import { strict as assert } from "node:assert";
 import { test } from "node:test";
-import { introducedIn } from "../../src/engine/version.ts";
+import { engineVersionMax, previousRelease } from "../../src/engine/version.ts";
 import { until } from "../support/until.ts";
 import "../support/new-command.ts";
 
@@ -25,7 +25,7 @@ test("a new command does not wait if all members know it, and may be the very fi
 test("while a member does not know a command, no form of it enters the log, and other commands work", async () => {
   await using cluster = new ClusterRun(ids);
   // Two of them, so that each leader sees an older one.
-  for (const id of ["n2", "n3"]) cluster.engineVersions.set(id, introducedIn.collections - 1);
+  for (const id of ["n2", "n3"]) cluster.engineVersions.set(id, previousRelease.engineVersion);
   for (const id of ids) await cluster.startNode(id);
   const nodes = [...cluster.nodes.values()];
   const client = nodes[0]!.client();
@@ -75,7 +75,5 @@ test("a new command waits, up to the write timeout, for a member that has not re
 
   cluster.engineVersions.clear();
   assert.equal(await node.client().call("SHOUT", "k"), ":1\r\n");
-  await until(() =>
-    [...cluster.nodes.values()].every(({ engine }) => engine.version >= introducedIn.collections),
-  );
+  await until(() => [...cluster.nodes.values()].every(({ engine }) => engine.version === engineVersionMax));
 });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { engineVersionMax, introducedIn } from "../../src/engine/version.ts";
+import { engineVersionMax, previousRelease } from "../../src/engine/version.ts";
 import { ClusterRun } from "../support/replica/cluster-run.ts";
 import { leaveDuring, startAtVersion } from "../support/replica/leaving-workers.ts";
 
@@ -94,7 +94,7 @@ for (const { members, workers, pusher } of placements) {
 
 test("no element is lost before all members are upgraded", async () => {
   await using cluster = new ClusterRun(ids);
-  const nodes = await startAtVersion(cluster, ids, introducedIn.heldReplies);
+  const nodes = await startAtVersion(cluster, ids, previousRelease.engineVersion);
   for (const [wait, push, read] of queues) {
     await leaveDuring(cluster, nodes, wait, nodes[1]!, [push]);
     const client = nodes[0]!.client();

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { SimDisk } from "../../sim/disk/disk.ts";
 import { limits } from "../../src/base/limits.ts";
 import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
-import { engineVersionMax, introducedIn } from "../../src/engine/version.ts";
+import { engineVersionMax } from "../../src/engine/version.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { ClusterRun, patientRaft } from "../support/replica/cluster-run.ts";
 import { DurableRun } from "../support/replica/durable-run.ts";
@@ -154,27 +154,4 @@ test("the parts of a client that disconnects are released, and nothing is applie
   assert.ok(node.engine.now < deadline, "they were released before they expired");
   assert.equal(await node.client().call("EXISTS", "n"), ":0\r\n");
   await assertMembersAgree(started.cluster);
-});
-
-test("until all members are upgraded, writes have the sizes that the older release accepts", async () => {
-  const mixed = new ClusterRun(ids, {}, patientRaft);
-  // Two of them, so that each leader sees an older one.
-  for (const id of ["n2", "n3"]) mixed.engineVersions.set(id, introducedIn.longCommands - 1);
-  await using started = await start(mixed);
-  const client = started.cluster.nodes.get("n1")!.client();
-  const many = Array<string>(70_000).fill("x");
-  const long = Buffer.alloc(8_388_609);
-  const tooLarge: readonly Words[] = [
-    ["RPUSH", "l", ...many],
-    ["DEL", ...many.slice(30_000)],
-    ["RPUSH", "l", long],
-    transaction([["SET", "k", long]]),
-    transaction(many.slice(0, 10_001).map(() => ["GET", "k"])),
-  ];
-  for (const words of tooLarge)
-    assert.match(await client.call(...words), /^-ERR '\w+ of \d+ bytes' needs a newer release than n2 runs/);
-  assert.equal(await client.call(...increments), incrementsReply);
-  mixed.engineVersions.clear();
-  assert.equal(await client.call(...tooLarge[0]!), ":70000\r\n");
-  await assertMembersAgree(mixed);
 });

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
-import { introducedIn } from "../../src/engine/version.ts";
 import { SnapshotImageHash } from "../../src/replica/state-check/image-hash.ts";
 import { ClusterRun, flipBit, patientRaft } from "../support/replica/cluster-run.ts";
 import type { DurableRun } from "../support/replica/durable-run.ts";
@@ -118,22 +117,10 @@ test("a member whose hash keeps failing reports that until a hash succeeds", asy
   await until(() => durable.stateCheck.hashFailure === undefined);
 });
 
-test("checks wait until all members run this release, and write nothing to the log", async (t) => {
+test("checks write nothing to the log", async (t) => {
   const cluster = new ClusterRun(["n1", "n2", "n3"], options);
   t.after(() => cluster.close());
-  for (const id of ["n1", "n2", "n3"]) cluster.engineVersions.set(id, introducedIn.stateChecks - 1);
-  let heartbeats = 0;
-  const types = new Set<string>();
-  cluster.loses = (message) => {
-    types.add(message.type);
-    if (message.type === "consensus" && message.message.type === "heartbeat") heartbeats++;
-    return false;
-  };
   for (const id of ["n1", "n2", "n3"]) await cluster.startNode(id);
-  await until(() => heartbeats > 40);
-  assert.deepEqual([...types], ["consensus", "logEndRequest", "logEnd"]);
-
-  cluster.engineVersions.clear();
   const { durable } = cluster.nodes.get(await cluster.leader())!;
   await until(() => durable.stateCheck.passed >= 1);
   const { passed, passedIndex } = durable.stateCheck;

@@ -1,28 +1,15 @@
 import assert from "node:assert/strict";
-import { join } from "node:path";
 import { test } from "node:test";
-import { pathToFileURL } from "node:url";
-import { Engine } from "../../src/engine/engine.ts";
 import { introducedIn } from "../../src/engine/version.ts";
-import { EngineClient, show } from "../support/engine/harness.ts";
-import {
-  fifthRelease,
-  fourthRelease,
-  oldRelease,
-  requireRelease,
-  secondRelease,
-  sixthRelease,
-  thirdRelease,
-} from "../support/old-release.ts";
-import { RawClient } from "../support/server/raw-client.ts";
-import { SpawnedNode } from "../support/server/spawned-node.ts";
-import { TemporaryFolder } from "../support/temporary-folder.ts";
+import { previous, requirePreviousRelease } from "../support/old-release.ts";
+import { currentBuild } from "../transcripts/engine/build.ts";
+import { loadBuild } from "../transcripts/engine/release-build.ts";
+import { releasedVersions } from "../transcripts/engine/transcript.ts";
 import { caseFiles, readCases, type ScriptCase, wordsOf } from "./cases.ts";
 import { extremes, list } from "./extremes.ts";
 
-const needsRelease = requireRelease(
-  secondRelease,
-  "test/scripts/determinism.slow.test.ts checks some of its results",
+const needsRelease = requirePreviousRelease(
+  "test/transcripts/engine has the recorded results of other scripts",
 );
 
 /** Wraps a script so that its reply also shows the steps that it took, and so that it runs below `calls` other calls. */
@@ -32,23 +19,24 @@ function measured({ script, ...rest }: ScriptCase, calls: number, comment = ""):
   return { ...rest, script: `local function body(...) ${script}\nend ${descend} ${result} -- ${comment}` };
 }
 
-const releases = [
-  { release: secondRelease, version: introducedIn.applications, path: "engine-harness.js" },
-  { release: thirdRelease, version: introducedIn.historyJournal, path: "support/engine/harness.js" },
-  { release: fourthRelease, version: introducedIn.memoryBudgets, path: "support/engine/harness.js" },
-  { release: fifthRelease, version: introducedIn.documentOptions, path: "support/engine/harness.js" },
-  { release: sixthRelease, version: introducedIn.guardedReturns, path: "support/engine/harness.js" },
-];
+/** Executes a command at an engine version, in the working tree and in the previous release. */
+async function loadEngines(): Promise<(version: number, words: readonly string[]) => string[]> {
+  const builds = [currentBuild, await loadBuild(previous)];
+  return (version, words) =>
+    builds.map(({ EngineClient }) => {
+      const client = new EngineClient();
+      client.engine.raiseVersion(version);
+      return client.run(...words);
+    });
+}
 
-for (const { release, version, path } of releases)
+// Each release has passed this comparison with the one before it. The first release has no scripts.
+for (const version of releasedVersions.slice(1))
   test(
-    `scripts of log entries from ${release} give the replies and take the steps that they did`,
+    `scripts of engine version ${version} give the replies and take the steps that they did`,
     needsRelease,
     async () => {
-      const harness = join(oldRelease(release), "../../dist/test", path);
-      const old = (await import(
-        pathToFileURL(harness).href
-      )) as typeof import("../support/engine/harness.ts");
+      const run = await loadEngines();
       const cases = caseFiles
         .flatMap((file) => readCases<ScriptCase>(file))
         .filter(({ script }) => !script.startsWith("#!"));
@@ -67,11 +55,7 @@ for (const { release, version, path } of releases)
         ...limitsOfOld.flatMap((each) => [each, measured(each, 600), measured(each, 3, "coroutine")]),
       ];
       const different = variants.flatMap((each) => {
-        const engine = new Engine([1, 2]);
-        engine.raiseVersion(version);
-        const [now, then] = [new EngineClient(engine), old.newestClient()].map((client) =>
-          client.run(...wordsOf(each)),
-        );
+        const [now, then] = run(version, wordsOf(each));
         return now === then ? [] : [`${each.script}\n    was ${then}\n    is  ${now}`];
       });
       assert.deepEqual(different, []);
@@ -87,22 +71,9 @@ const crashes = [
   "struct.pack of 8 GB",
 ];
 
-for (const name of crashes) {
-  test(`a data directory that crashed the old release starts: ${name}`, needsRelease, async () => {
-    using folder = new TemporaryFolder();
+for (const name of crashes)
+  test(`a log entry that crashed its own release is replayed: ${name}`, needsRelease, async () => {
     const { script } = extremes.find((each) => each.name === name)!;
-    await using old = await SpawnedNode.startWith(
-      { program: oldRelease(secondRelease) },
-      "--data",
-      folder.path,
-    );
-    using writer = await RawClient.connectForBytes(old.port);
-    assert.equal(show(await writer.call("SET", "before", "kept")), "OK");
-    writer.call("EVAL", script, "0").catch(() => {});
-    assert.match((await old.running.ended).stderr, /RangeError/);
-
-    await using node = await SpawnedNode.startIn(folder.path);
-    using reader = await RawClient.connectForBytes(node.port);
-    assert.equal(show(await reader.call("GET", "before")), '"kept"');
+    const [now, then] = (await loadEngines())(introducedIn.applications, wordsOf({ script, reply: "" }));
+    assert.equal(now, then);
   });
-}

@@ -1,7 +1,9 @@
+import "../support/new-command.ts";
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { formatAddress } from "../../src/base/address.ts";
 import { KvClient } from "../../src/client/api/client.ts";
+import { previousRelease } from "../../src/engine/version.ts";
 import { startNode } from "../../src/node/index.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { untilSettled } from "../support/sharded-tools.ts";
@@ -16,19 +18,8 @@ const call = "return redis.call(unpack(ARGV))";
 const library = `#!lua name=calls
 redis.register_function('call', function(keys, args) return redis.call(unpack(args)) end)`;
 
-/** Commands of engine version 11, each with the name that its error must have. */
-function withheld(key: string): [string, Words][] {
-  return [
-    ["xinsert", ["XINSERT", key, "1-0", "field", "value"]],
-    ["xcfgset", ["XCFGSET", key, "IDMP-DURATION", 5]],
-    ["xidmprecord", ["XIDMPRECORD", key, "shop", "order", "1-0"]],
-    ["xadd with these arguments", ["XADD", key, "IDMP", "shop", "order", "*", "field", "value"]],
-    ["xadd with these arguments", ["XADD", key, "IDMPAUTO", "shop", "*", "field", "value"]],
-  ];
-}
-
-const reasonOf = (name: string): string =>
-  `'${name}' needs a newer release than engine-version-max allows on`;
+const held = previousRelease.engineVersion;
+const reason = "'shout' needs a newer release than engine-version-max allows on";
 
 async function checkCommands(send: Send, key: string): Promise<void> {
   const explained = [
@@ -36,15 +27,13 @@ async function checkCommands(send: Send, key: string): Promise<void> {
     "return redis.pcall(unpack(ARGV))",
     "local failure = redis.pcall(unpack(ARGV)) redis.pcall('incr') error('failed: ' .. failure.err)",
   ];
-  for (const [name, words] of withheld(key)) {
-    const reason = new RegExp(reasonOf(name));
-    assert.match(await send(...words), reason);
-    assert.match(await send("FCALL", "call", 1, key, ...words), reason);
-    for (const script of explained) assert.match(await send("EVAL", script, 1, key, ...words), reason);
-  }
-  const [, xinsert] = withheld(key)[0]!;
-  const evaluate = (script: string) => send("EVAL", script, 1, key, ...xinsert);
-  assert.match(await evaluate("return redis.acl_check_cmd(unpack(ARGV))"), /'xinsert' needs a newer/);
+  const shout = ["SHOUT", key];
+  assert.match(await send(...shout), new RegExp(reason));
+  assert.match(await send("FCALL", "call", 1, key, ...shout), new RegExp(reason));
+  for (const script of explained)
+    assert.match(await send("EVAL", script, 1, key, ...shout), new RegExp(reason));
+  const evaluate = (script: string) => send("EVAL", script, 1, key, ...shout);
+  assert.match(await evaluate("return redis.acl_check_cmd(unpack(ARGV))"), /'shout' needs a newer/);
   assert.equal(await evaluate("return redis.pcall(unpack(ARGV)).err"), unknown);
   for (const other of ["'misspelled'", "'incr'"])
     assert.doesNotMatch(await evaluate(`redis.pcall(unpack(ARGV)) redis.call(${other})`), /release/);
@@ -53,20 +42,17 @@ async function checkCommands(send: Send, key: string): Promise<void> {
 /** Checks a plain connection in both protocols, with transactions and with errors inside of other replies. */
 async function checkConnection(client: RawClient, key: string): Promise<void> {
   const send: Send = async (...words) => String(await client.call(...words));
-  const [, xinsert] = withheld(key)[0]!;
+  const shout = ["SHOUT", key];
   const twice = "local failure = redis.pcall(unpack(ARGV)) return {'a', failure, failure, 'z'}";
-  const error = `-${unknown} \\(${reasonOf("xinsert")} [^)]+\\)`;
+  const error = `-${unknown} \\(${reason} [^)]+\\)`;
   await send("FUNCTION", "LOAD", "REPLACE", library);
   for (const protocol of [2, 3]) {
     await send("HELLO", protocol);
     await checkCommands(send, key);
     const transaction = async (...words: Words) =>
       String((await client.pipeline([["MULTI"], words, ["EXISTS", key], ["EXEC"]])).at(-1));
-    assert.match(await transaction(...xinsert), new RegExp(reasonOf("xinsert")));
-    assert.match(
-      await transaction("EVAL", twice, 1, key, ...xinsert),
-      new RegExp(`^a,${error},${error},z,0$`),
-    );
+    assert.match(await transaction(...shout), new RegExp(reason));
+    assert.match(await transaction("EVAL", twice, 1, key, ...shout), new RegExp(`^a,${error},${error},z,0$`));
   }
 }
 
@@ -76,7 +62,7 @@ function sendWith(client: KvClient): Send {
 
 for (const memory of [false, true])
   test(`a held node ${memory ? "without" : "with"} a log names the hold to every kind of client`, async () => {
-    await using node = await startNode({ memory, engineVersionMax: 10, restListen: 0 });
+    await using node = await startNode({ memory, engineVersionMax: held, restListen: 0 });
     using raw = await RawClient.connect(node.port, node.host);
     await checkConnection(raw, "key");
     await using client = new KvClient(formatAddress(node));
@@ -89,7 +75,7 @@ for (const memory of [false, true])
   });
 
 test("a follower names the hold for keys of its own shard and of another", async () => {
-  await using cluster = await ShardedCluster.start(3, { "engine-version-max": "10" });
+  await using cluster = await ShardedCluster.start(3, { "engine-version-max": String(held) });
   await cluster.split();
   await untilSettled(cluster);
   const leader = await cluster.leaderOf(0);

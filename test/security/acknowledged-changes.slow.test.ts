@@ -4,7 +4,6 @@ import net from "node:net";
 import { test } from "node:test";
 import { parseAddress } from "../../src/base/address.ts";
 import { Cluster } from "../support/cluster.ts";
-import { fourthRelease, oldRelease, requireRelease, thirdRelease } from "../support/old-release.ts";
 import type { RawClient } from "../support/server/raw-client.ts";
 import { until } from "../support/until.ts";
 
@@ -18,7 +17,7 @@ async function send(client: RawClient, ...lines: readonly string[]): Promise<str
 }
 
 /** Starts the members. Whatever the others send to n3, which is a follower, arrives `delayMs` late. */
-async function startWithDelay(cluster: Cluster, programOfN3?: string, delayMs = 80): Promise<Disposable> {
+async function startWithDelay(cluster: Cluster, delayMs = 80): Promise<Disposable> {
   const { host, port } = parseAddress(cluster.peersOf("n3"))!;
   const proxy = net.createServer((from) => {
     const to = net.connect(port + 1, host);
@@ -39,7 +38,6 @@ async function startWithDelay(cluster: Cluster, programOfN3?: string, delayMs = 
     );
   start("n1");
   start("n2");
-  cluster.program = programOfN3;
   start("n3", "--peer-listen", `${host}:${port + 1}`, "--peer-announce", `${host}:${port}`);
   if ((await cluster.leader("n1")) === "n3") {
     cluster.pause("n3");
@@ -122,7 +120,7 @@ test("changes with a delayed member", async (t) => {
 
 test("a member that lags by seconds applies maxmemory to the current eviction policy", async () => {
   await using cluster = new Cluster(ids);
-  using _proxy = await startWithDelay(cluster, undefined, 1_400);
+  using _proxy = await startWithDelay(cluster, 1_400);
   using near = await cluster.client("n1");
   using far = await cluster.client("n3");
   const evicts = send(near, "CONFIG SET maxmemory-policy allkeys-lru maxmemory 2gb");
@@ -152,19 +150,3 @@ test("EXEC with CONFIG SET gets exactly one reply if writes need all voters", as
   assert.match(await send(client, ...transaction), /^-(UNDER_REPLICATED|NOREPLICAS)/);
   assert.equal(await send(client, "PING"), "PONG");
 });
-
-for (const release of [thirdRelease, fourthRelease])
-  test(
-    `a delayed member of release ${release} has each change before the reply`,
-    requireRelease(release, "only members of this release are tested"),
-    async () => {
-      await using cluster = new Cluster(ids);
-      using _proxy = await startWithDelay(cluster, oldRelease(release));
-      using near = await cluster.client("n1");
-      using far = await cluster.client("n3");
-      assert.equal(await send(near, "ACL SETUSER u on >old"), "OK");
-      assert.equal(await send(far, "ACL SETUSER u <old"), "OK");
-      assert.equal(await send(near, "MULTI", "AUTH default any", `CONFIG SET ${events} gK`, "EXEC"), "OK,OK");
-      assert.equal(await send(far, `CONFIG GET ${events}`), `${events},gK`);
-    },
-  );

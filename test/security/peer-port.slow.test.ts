@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parseAddress } from "../../src/base/address.ts";
-import { type Hello, protocolVersion } from "../../src/peers/hello.ts";
+import { type Hello, releaseFields } from "../../src/peers/hello.ts";
 import { ask } from "../../src/peers/requests.ts";
 import { ClusterSecrets } from "../../src/peers/secrets.ts";
 import { openTunnel } from "../../src/peers/tunnel.ts";
@@ -12,7 +12,7 @@ import { systemDialer } from "../../src/platform/net/net-connect.ts";
 import { linkService } from "../../src/shards/routing/link-protocol.ts";
 import { Cluster } from "../support/cluster.ts";
 import { runKvorum, startKvorum } from "../support/command-line.ts";
-import { oldRelease, requireRelease, seventhRelease } from "../support/old-release.ts";
+import { oldRelease, requirePreviousRelease } from "../support/old-release.ts";
 import { reserveSubnet } from "../support/subnet.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { until } from "../support/until.ts";
@@ -21,7 +21,7 @@ import { ports } from "./ports.ts";
 const password = ["--requirepass", "current"];
 const newcomer: Hello = {
   ...{
-    protocol: protocolVersion,
+    ...releaseFields,
     purpose: "ask",
     cluster: "",
     id: "n2",
@@ -144,11 +144,11 @@ test("a machine splits without a secret after its configured password was replac
 
 test(
   "a cluster of release 0.6.0 is upgraded member by member, and is protected afterwards",
-  requireRelease(seventhRelease, "the other tests of this file"),
+  requirePreviousRelease("the other tests of this file"),
   async () => {
     const ids = ["n1", "n2", "n3"];
     await using cluster = new Cluster(ids);
-    cluster.program = oldRelease(seventhRelease);
+    cluster.program = oldRelease();
     for (const id of ids) cluster.start(id, "--cluster", cluster.list, ...password);
     const restart = async (id: string, program: string | undefined): Promise<void> => {
       await cluster.stop(id);
@@ -165,6 +165,6 @@ test(
     await cluster.kill("n4");
     for (const id of ["n2", "n3"]) await restart(id, undefined);
     await until(async () => !(await servesWithoutKey(cluster)).includes(true), 50);
-    await restart("n3", oldRelease(seventhRelease));
+    await restart("n3", oldRelease());
   },
 );

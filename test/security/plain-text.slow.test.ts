@@ -3,8 +3,6 @@ import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { Cluster } from "../support/cluster.ts";
-import { runKvorum } from "../support/command-line.ts";
-import { oldRelease, requireRelease, thirdRelease } from "../support/old-release.ts";
 
 const password = "correct-horse";
 const commandsOf = (...lines: readonly string[]): string[][] =>
@@ -73,20 +71,3 @@ test("no file or log has a password, whether its command is executed, queued or 
     new RegExp(password),
   );
 });
-
-test(
-  "dump-log redacts the passwords that an earlier release has logged",
-  requireRelease(thirdRelease, "only new logs are checked"),
-  async () => {
-    await using cluster = new Cluster(["n1"]);
-    cluster.program = oldRelease(thirdRelease);
-    cluster.start("n1");
-    await cluster.call("n1", "SET", "n", "1");
-    using client = await cluster.client("n1");
-    await client.pipeline(commandsOf("MULTI", "INCR n", "CONFIG SET requirepass $", "EXEC"));
-    await cluster.kill("n1");
-    const dump = JSON.stringify(await runKvorum(["dump-log", cluster.directoryOf("n1")]));
-    assert.match(dump, /requirepass.{1,6}\(redacted\)/);
-    assert.ok(!dump.includes(password));
-  },
-);

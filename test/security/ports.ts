@@ -2,7 +2,7 @@ import { request as httpRequest } from "node:http";
 import { connect as connectHttp2 } from "node:http2";
 import { connect, type Socket } from "node:net";
 import { type ConnectionOptions, connect as connectTls } from "node:tls";
-import { type Hello, protocolVersion } from "../../src/peers/hello.ts";
+import { type Hello, releaseFields } from "../../src/peers/hello.ts";
 import { ask } from "../../src/peers/requests.ts";
 import { ClusterSecrets } from "../../src/peers/secrets.ts";
 import { systemClock } from "../../src/platform/clock.ts";
@@ -96,7 +96,7 @@ export const homeProbes: Readonly<Record<string, Probe>> = {
 export function answersPeer({ host, shard }: Attempt, secret: string): Promise<boolean> {
   const own: Hello = {
     ...{
-      protocol: protocolVersion,
+      ...releaseFields,
       purpose: "ask",
       cluster: "",
       id: "new",

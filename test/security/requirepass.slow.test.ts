@@ -3,7 +3,7 @@ import { appendFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { Cluster } from "../support/cluster.ts";
-import { oldRelease, requireRelease, seventhRelease } from "../support/old-release.ts";
+import { oldRelease, requirePreviousRelease } from "../support/old-release.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { poll } from "../support/until.ts";
@@ -139,10 +139,10 @@ test("a member with a new requirepass serves nobody until it has reached a leade
 
 test(
   "an upgrade keeps a rotated password, and then applies a changed one",
-  requireRelease(seventhRelease, "the other tests of this file"),
+  requirePreviousRelease("the other tests of this file"),
   async () => {
     await using cluster = new Cluster(["n1", "n2"]);
-    cluster.program = oldRelease(seventhRelease);
+    cluster.program = oldRelease();
     for (const id of ["n1", "n2"]) cluster.start(id, "--cluster", cluster.list, "--requirepass", "a");
     await cluster.logs("n1", /(leads|follows \S+) in term/);
     await send(cluster, "n1", "a", "ACL SETUSER default resetpass >b");
@@ -158,10 +158,10 @@ test(
 
 test(
   "a single node applies a password that changes together with its upgrade",
-  requireRelease(seventhRelease, "the other tests of this file"),
+  requirePreviousRelease("the other tests of this file"),
   async () => {
     await using cluster = new Cluster(["n1"]);
-    cluster.program = oldRelease(seventhRelease);
+    cluster.program = oldRelease();
     cluster.start("n1", "--requirepass", "a");
     await send(cluster, "n1", "a", "ACL SETUSER default -flushall");
     cluster.program = undefined;

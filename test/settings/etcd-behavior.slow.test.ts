@@ -11,7 +11,6 @@ import { connect } from "node:tls";
 import { type Authority, makeAuthority, makeCertificate } from "../../src/certificates/certificate.ts";
 import { Running, startKvorum } from "../support/command-line.ts";
 import { etcd } from "../support/etcd/real-etcd.ts";
-import { oldRelease, requireRelease, thirdRelease } from "../support/old-release.ts";
 import { reserveSubnet } from "../support/subnet.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { until } from "../support/until.ts";
@@ -74,7 +73,7 @@ class Machines implements AsyncDisposable {
     };
   }
 
-  start(flags: Options, variables: Options = {}, program?: string): Running {
+  start(flags: Options, variables: Options = {}): Running {
     const args = Object.entries(flags).map(([name, value]) => `--${name}=${value}`);
     const environment = Object.fromEntries(
       Object.entries(variables).map(([name, value]) => [
@@ -82,7 +81,7 @@ class Machines implements AsyncDisposable {
         String(value),
       ]),
     );
-    const options = { environment, directory: this.#folder.path, ...(program && { program }) };
+    const options = { environment, directory: this.#folder.path };
     const running =
       this.#server === "etcd"
         ? new Running(etcd.path, args, options)
@@ -266,32 +265,6 @@ for (const server of ["etcd", "kvorum"] as const)
         assert.match((await m.call(m.url(2), "kv/txn", request)).message!, /too many operations/);
     });
   });
-
-for (const names of [{}, { "peer-cert-allowed-cn": "server" }] as Options[])
-  test(
-    `a rolling upgrade from 0.2.0, which ignored the peer certificate, with ${JSON.stringify(names)}`,
-    requireRelease(thirdRelease, "the other tests use peer certificates within one release"),
-    async () => {
-      await using m = new Machines("kvorum");
-      const flags = [1, 2].map((n) => ({
-        ...m.member(n, 2),
-        ...m.tls("", n, "server"),
-        ...m.tls("peer-", n, `peer-${n}`),
-        "listen-client-urls": m.url(n),
-        ...names,
-      }));
-      const old = flags.map((each) => m.start(each, {}, oldRelease(thirdRelease)));
-      await m.untilHealthy(m.url(1), m.url(2));
-      for (const [i, member] of old.entries()) {
-        await member.kill();
-        m.start(flags[i]!);
-        await m.untilHealthy(m.url(1), m.url(2));
-        const value = btoa(`${i}`);
-        await until(async () => !(await m.call(m.url(1), "kv/put", { key, value })).message, 200);
-        assert.equal((await m.call(m.url(2), "kv/range", { key })).kvs[0]!.value, value);
-      }
-    },
-  );
 
 test("a renewed peer certificate is used without a restart", async () => {
   await using m = new Machines("kvorum");

@@ -3,13 +3,11 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { Cluster } from "../support/cluster.ts";
 import { runKvorum } from "../support/command-line.ts";
-import { oldRelease, requireRelease, thirdRelease } from "../support/old-release.ts";
 import { redis, startRedis } from "../support/redis-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { ShardedCluster } from "../support/shards.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
-import { until } from "../support/until.ts";
 
 const ids = ["n1", "n2", "n3"];
 
@@ -80,55 +78,19 @@ test("keys in high databases are imported and exported", redis, async (t) => {
   assert.equal(await client.call("INFO", "keyspace"), digest);
 });
 
-test(
-  "more databases become usable when the last member is upgraded",
-  requireRelease(thirdRelease, "new clusters are tested"),
-  async () => {
-    await using cluster = new Cluster(ids);
-    cluster.program = oldRelease(thirdRelease);
-    for (const id of ids) cluster.start(id);
-    for (const id of ids) assert.equal(await cluster.call(id, "SET", "a", "1"), "OK");
-    cluster.program = undefined;
-    const upgrade = async (id: string): Promise<void> => {
-      await cluster.stop(id);
-      cluster.start(id, "--cluster", cluster.list, "--databases", "64", "--rename-command", "KEYS", "");
-      assert.equal(await cluster.call(id, "EVAL", "return redis.call('get', 'a')", "0"), "1");
-    };
-    await upgrade("n1");
-    await cluster.logs("n1", /until all members are upgraded/);
-    await using client = await cluster.client("n1");
-    assert.match(String(await client.call("KEYS", "*")), /unknown command/);
-    assert.match(String(await client.call("MOVE", "a", 63)), /out of range/);
-    assert.equal(await client.call("SELECT", 63), "OK");
-    assert.match(String(await client.call("SET", "b", "2")), /needs a newer release/);
-    for (const id of ["n2", "n3"]) await upgrade(id);
-    await until(
-      async () => !/newer release|CLUSTERDOWN/.test(String(await client.call("SET", "b", "2"))),
-      20,
-    );
-    assert.deepEqual(await client.call("MGET", "a", "b"), [null, "2"]);
-  },
-);
-
-test(
-  "keys above a lower databases stay reachable during and after an upgrade",
-  requireRelease(thirdRelease, "new clusters are tested"),
-  async () => {
-    await using cluster = new Cluster(ids);
-    cluster.program = oldRelease(thirdRelease);
-    for (const id of ids) cluster.start(id);
-    for (const id of ids) assert.equal(await cluster.call(id, "SET", "a", "1"), "OK");
-    assert.equal(await cluster.call("n1", "MOVE", "a", "9"), 1);
-    cluster.program = undefined;
-    for (const id of [...ids, "n1"]) {
-      await cluster.stop(id);
-      cluster.start(id, "--cluster", cluster.list, "--databases", "4");
-      await cluster.call(id, "DBSIZE");
-      await using client = await cluster.client(id);
-      assert.deepEqual([await client.call("SELECT", 9), await client.call("GET", "a")], ["OK", "1"]);
-    }
-  },
-);
+test("keys above a lower databases stay reachable during and after a rolling restart", async () => {
+  await using cluster = new Cluster(ids);
+  for (const id of ids) cluster.start(id);
+  for (const id of ids) assert.equal(await cluster.call(id, "SET", "a", "1"), "OK");
+  assert.equal(await cluster.call("n1", "MOVE", "a", "9"), 1);
+  for (const id of [...ids, "n1"]) {
+    await cluster.stop(id);
+    cluster.start(id, "--cluster", cluster.list, "--databases", "4");
+    await cluster.call(id, "DBSIZE");
+    await using client = await cluster.client(id);
+    assert.deepEqual([await client.call("SELECT", 9), await client.call("GET", "a")], ["OK", "1"]);
+  }
+});
 
 test("a split adds the databases that locks and leases need", async () => {
   await using cluster = await ShardedCluster.start(1, { databases: "1" });

@@ -7,7 +7,6 @@ import { GlideClusterClient, Logger } from "@valkey/valkey-glide";
 import { Cluster, Redis } from "ioredis";
 import { formatAddress } from "../../src/base/address.ts";
 import { runKvorum } from "../support/command-line.ts";
-import { oldRelease, requireRelease, thirdRelease } from "../support/old-release.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { ShardedProcesses } from "../support/sharded-processes.ts";
 
@@ -164,27 +163,3 @@ test("drains of one shard need a replacement, reuse a drained machine, and redir
   assert.equal(code, 0, stderr);
   assert.match(stderr, reuse);
 });
-
-test(
-  "a drain that a leader of 0.2.0 cannot complete is an error, as is a split that it cannot check",
-  requireRelease(thirdRelease, "the other tests drain with this release"),
-  async () => {
-    await using cluster = new ShardedProcesses({ machines: 1 });
-    cluster.startMachine("n1", 1, { program: oldRelease(thirdRelease) });
-    await cluster.untilServing(1);
-    const { code, stdout, stderr } = await cluster.run("shard", "rebalance", "--drain", "n1");
-    assert.deepEqual([code, stdout], [1, ""]);
-    assert.match(stderr, /n1 is not retired/);
-
-    await cluster.startMachine("n2", 0).sees(/follows/, "stderr");
-    using client = await RawClient.connect(cluster.addressOf("n2").port, cluster.addressOf("n2").host);
-    await client.call("SET", "a", 1);
-    assert.match(
-      String(await client.call("SHARD", "REBALANCE", "VOTERS", "2")),
-      /the leader runs an older release/,
-    );
-    assert.match(String(await client.call("SHARD", "SPLIT")), /older release.*upgrade.*--force/);
-    assert.doesNotMatch(String(await client.call("SHARD", "SPLIT", "FORCE")), /older release/);
-    assert.doesNotMatch(String(await client.call("SHARD", "REBALANCE", "DRAIN", "n1")), /older release/);
-  },
-);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { VersionHold } from "../../src/cli/cluster/version-hold.ts";
-import { engineVersionHoldMin, engineVersionMax } from "../../src/engine/version.ts";
+import { engineVersionMax } from "../../src/engine/version.ts";
 import type { MergeProgress } from "../../src/peers/actions/operations.ts";
 import { runKvorum, startKvorum } from "../support/command-line.ts";
 import { reservePort } from "../support/ports.ts";
@@ -66,34 +66,19 @@ test("one member holds the engine version until it restarts without the setting,
   );
 });
 
-test("the lowest hold applies, whichever member leads, and a new command names a member that withholds it", async () => {
-  await using cluster = await ShardedCluster.start(3, { "engine-version-max": String(engineVersionHoldMin) });
-  await restart(cluster, "n1", hold);
-  await restart(cluster, "n3", noHold);
+test("the hold of one member applies, whichever member leads, and also while it is down", async () => {
+  await using cluster = await ShardedCluster.start(3, hold);
+  for (const id of ["n1", "n3"]) await restart(cluster, id, noHold);
   for (const leader of ["n1", "n2", "n3"]) {
     await transferTo(cluster, leader);
-    assert.equal(await settledVersion(cluster), engineVersionHoldMin, `${leader} leads`);
-    const reply = await callAt(
-      cluster,
-      "n3",
-      "XADD",
-      "stream",
-      "IDMP",
-      "producer",
-      "1",
-      "*",
-      "field",
-      "value",
-    );
-    assert.match(String(reply), /needs a newer release than engine-version-max allows on n2/);
+    assert.equal(await settledVersion(cluster), held, `${leader} leads`);
   }
   await cluster.kill("n2");
   for (const id of ["n1", "n3"]) await restart(cluster, id, noHold);
-  assert.equal(await settledVersion(cluster), engineVersionHoldMin, "no running member has heard from n2");
+  assert.equal(await settledVersion(cluster), held, "no running member has heard from n2");
 
-  await restart(cluster, "n2", hold);
-  await until(() => versionsOf(cluster).every((version) => version > engineVersionHoldMin));
-  assert.equal(await settledVersion(cluster), held);
+  await restart(cluster, "n2", noHold);
+  await until(() => versionsOf(cluster).every((version) => version === engineVersionMax));
 });
 
 test("a learner holds the engine version until it is removed", async () => {

@@ -3,6 +3,7 @@ import { putBytes } from "../../src/engine/commands/shared/values.ts";
 import { stringCommands } from "../../src/engine/commands/string/strings.ts";
 import type { Execution } from "../../src/engine/executor/execution.ts";
 import { bytesOf, valueLength, valueStart } from "../../src/engine/storage/memory/record.ts";
+import { engineVersionMax } from "../../src/engine/version.ts";
 import type { CommandDefinition } from "../../src/protocol/commands/definition.ts";
 import { stringDefinitions } from "../../src/protocol/commands/families/types/string.ts";
 
@@ -45,5 +46,5 @@ function shout(x: Execution): void {
 
 (stringDefinitions as CommandDefinition[]).push(row);
 Object.assign(stringCommands, {
-  shout: { run: shout, since: 4, allocates: "value", event: ["string", "shout"] },
+  shout: { run: shout, since: engineVersionMax, allocates: "value", event: ["string", "shout"] },
 });

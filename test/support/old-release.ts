@@ -1,75 +1,45 @@
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { engineVersionMax } from "../../src/engine/version.ts";
 import { requireRight } from "./programs.ts";
 
 const root = join(import.meta.dirname, "../../..");
 
-/** The first release. Every later release must support a rolling upgrade from it. */
-export const firstRelease = "07cc468";
-
-/** The last release before 0.2.0. */
-export const secondRelease = "91e22e8";
-
-/** Release 0.2.0, the first with shards. */
-export const thirdRelease = "d561d4f3";
-
-/** Release 0.3.0, the first with JSON and memory budgets. */
-export const fourthRelease = "25e85215";
-
-/** Release 0.4.0, the first with job workers in the client. */
-export const fifthRelease = "dc3445ed";
-
-/** Release 0.5.0, the first with `engine-version-max`. */
-export const sixthRelease = "fa183d02";
-
-/** Release 0.6.0, the first with search and Bloom filters. */
-export const seventhRelease = "acab2125";
-
 export interface Release {
+  readonly name: string;
   readonly commit: string;
   /** The highest engine version that the release supports. */
   readonly engineVersion: number;
 }
 
-/** All releases, the oldest first. */
+/** All releases, the oldest first. Tests build only the last one, and use recordings of the others. */
 export const releases: readonly Release[] = [
-  { commit: firstRelease, engineVersion: 1 },
-  { commit: secondRelease, engineVersion: 7 },
-  { commit: thirdRelease, engineVersion: 8 },
-  { commit: fourthRelease, engineVersion: 9 },
-  { commit: fifthRelease, engineVersion: 10 },
-  { commit: sixthRelease, engineVersion: 11 },
-  { commit: seventhRelease, engineVersion: 12 },
+  { name: "0.1.0", commit: "07cc468", engineVersion: 1 },
+  { name: "0.1.0-91e22e8", commit: "91e22e8", engineVersion: 7 },
+  { name: "0.2.0", commit: "d561d4f3", engineVersion: 8 },
+  { name: "0.3.0", commit: "25e85215", engineVersion: 9 },
+  { name: "0.4.0", commit: "dc3445ed", engineVersion: 10 },
+  { name: "0.5.0", commit: "fa183d02", engineVersion: 11 },
+  { name: "0.6.0", commit: "c6489552", engineVersion: 12 },
 ];
 
-/** Returns whether an upgrade from the release `commit` to the working tree raises the engine version. */
-export function hasOlderEngine(commit: string): boolean {
-  return releases.find((release) => release.commit === commit)!.engineVersion < engineVersionMax;
+/** The release that can run in one cluster with the working tree. */
+export const previous: Release = releases.at(-1)!;
+
+/** Returns test options that skip a test if the previous release is not in this checkout's Git history. */
+export function requirePreviousRelease(instead: string): { skip: string | false } {
+  const { status } = spawnSync("git", ["-C", root, "cat-file", "-e", `${previous.commit}^{commit}`]);
+  return requireRight(status === 0, `build ${previous.name}, which this checkout has no history of`, instead);
 }
 
-/**
- * Returns test options that skip a test if the old release `commit` is not in this checkout's Git history.
- */
-export function requireRelease(commit: string, instead: string): { skip: string | false } {
-  let isThere = true;
-  try {
-    execFileSync("git", ["-C", root, "cat-file", "-e", `${commit}^{commit}`], { stdio: "ignore" });
-  } catch {
-    isThere = false;
-  }
-  return requireRight(isThere, `build release ${commit}, which this checkout has no history of`, instead);
-}
-
-/** Returns the executable of an old release. */
-export function oldRelease(commit: string): string {
-  return join(releaseFolder(commit), "bin/kvorum.js");
+/** Returns the executable of a release. */
+export function oldRelease(release: Release = previous): string {
+  return join(releaseFolder(release), "bin/kvorum.js");
 }
 
 /** Returns the checkout of an old release. It is built on first use, and cached for all tests on this machine. */
-export function releaseFolder(commit: string): string {
+export function releaseFolder({ commit }: Release = previous): string {
   const folder = join(tmpdir(), `kvorum-release-${commit}`);
   const program = join(folder, "bin/kvorum.js");
   // node_modules is a link into the checkout that built the release, which may have been removed since.

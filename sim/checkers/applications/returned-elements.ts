@@ -10,8 +10,6 @@ export interface ReturnedElementsParts {
   readonly sockets: SimSockets;
   /** Returns the client address of a random node. */
   readonly pickAddress: () => string;
-  /** Whether a node has applied the entry that enables `introducedIn.guardedReturns`. */
-  readonly isUpgraded: () => boolean;
   /** The database of the keys. Unless it is 0, no other client may use it, since it is flushed. */
   readonly database: number;
 }
@@ -94,10 +92,10 @@ export class ReturnedElementsClient {
   }
 
   async #run(): Promise<void> {
-    const { random, isUpgraded } = this.#parts;
+    const { random } = this.#parts;
     while (!this.#isLeaving) {
       await this.#pause(random.below(1_500));
-      if (isUpgraded() && !this.#isLeaving) await this.round();
+      if (!this.#isLeaving) await this.round();
     }
     this.isAtRest = true;
   }

@@ -24,7 +24,6 @@ export class DocumentUsers implements Team {
   judge(engine: Engine, isWhole: boolean): void {
     if (!isWhole) return;
     for (const document of this.#documents) {
-      // A cluster with an old release rejects JSON.GET, and has no documents.
       const text = askEngine(engine, "JSON.GET", document.key);
       document.saw(typeof text === "string" ? text : null);
       for (const problem of document.problems) this.#violations.add(problem);

@@ -1,4 +1,3 @@
-import { introducedIn } from "../../../src/engine/version.ts";
 import type { LeaseChecker } from "../../checkers/coordination/leases.ts";
 import type { Scheduler } from "../../world/scheduler.ts";
 import type { NodeProcess } from "../node.ts";
@@ -28,10 +27,10 @@ export class OutageObserver {
 
   /** Looks for a new term. Must be called before the checker learns of a command or a change. */
   check(): void {
-    for (const { member, engine } of this.#processes) {
+    for (const { member } of this.#processes) {
       if (member === undefined || member.appliedTerm <= this.#term) continue;
       this.#term = member.appliedTerm;
-      if (engine!.version >= introducedIn.leasesSurviveOutages) this.#leases.outageEnded(this.#sampledMs!);
+      this.#leases.outageEnded(this.#sampledMs!);
     }
   }
 

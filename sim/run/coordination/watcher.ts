@@ -39,7 +39,7 @@ export class SimWatcher {
   #session: Session | undefined;
   #isLeaving = false;
   #isClosed = false;
-  /** Whether watches are refused because a member runs an older release. */
+  /** Whether the last watch was refused. */
   #isRefused = false;
 
   constructor(parts: WatcherParts) {

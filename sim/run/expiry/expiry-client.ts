@@ -10,8 +10,6 @@ export interface ExpiryClientParts extends ClientProcessParts {
   /** A hash tag. With it, the keys are in database 0, where splits move them, and which has no leases. */
   readonly tag?: string;
   readonly usesLeases: boolean;
-  /** Whether a script in a log entry may still see expired hashes and leases, as before `introducedIn.immediateExpiry`. */
-  readonly hasOldScripts?: () => boolean;
   /** The coverage points that the run has reached. */
   readonly reached: FaultCounts;
 }
@@ -113,13 +111,12 @@ export class ExpiryClient extends ClientProcess<ExpiryClientParts> {
     }
     await this.pause(Math.max(0, sentMs + leftMs - clockMs + random.below(3) - scheduler.nowMs));
     const corrections = this.#corrections;
-    const isOldScript = read[0] === "EVAL_RO" && this.parts.hasOldScripts?.();
     // A command for all shards may overtake an earlier one of its pipeline.
     const [before, early] = isSharded
       ? [...(await this.#send(connection, [time])), ...(await this.#send(connection, [read]))]
       : await this.#send(connection, [time, read]);
     const hasEnded = typeof before === "number" && before >= 0 && before <= clockMs;
-    if (isOldScript || !hasEnded || !isResult(early) || corrections !== this.#corrections) return;
+    if (!hasEnded || !isResult(early) || corrections !== this.#corrections) return;
     // The log entry of DEL removes the data. The last two reads show that no flush, eviction or late write has changed the data.
     const [, late, survivors, number] = await this.#send(connection, [
       ["DEL", "absent"],

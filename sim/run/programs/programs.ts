@@ -75,8 +75,6 @@ export class Programs {
     this.#parts = parts;
     this.#random = random;
 
-    // The features that programs use are unavailable until the last node with an old release is upgraded.
-    world.network.oldReleases = random.pick([0, 0, 0, 0.2]);
     this.historyBytesMax = parts.parameters?.historyBytesMax ?? random.pick([1 << 28, 20_000, 2_000]);
     this.#teams = [
       [new Coordination(world.knobs, world.scheduler, nodes), counts.programs],

@@ -64,7 +64,6 @@ export class SearchClient extends ClientProcess<SearchClientParts> {
   #readers: Reader[] = [];
   /** The highest revision that a reply has shown. */
   #revision = 0;
-  #awaitedUpgrade = false;
 
   constructor(parts: SearchClientParts) {
     super("search", "queries", parts);
@@ -149,7 +148,6 @@ export class SearchClient extends ClientProcess<SearchClientParts> {
     if (Array.isArray(last)) this.#revision = Math.max(this.#revision, last[1]);
     for (const [at, [name, first, second]] of commands.entries()) {
       const reply = replies[at];
-      if (name === "FT.CREATE" && errorOf(reply).includes("newer release")) this.#awaitedUpgrade = true;
       if (reply !== "OK") continue;
       if (name === "RENAME" && first!.startsWith("doc:") !== second!.startsWith("doc:"))
         this.#reach("document-renamed");
@@ -183,11 +181,10 @@ export class SearchClient extends ClientProcess<SearchClientParts> {
       const own = request.map((word, at) => (isStale && request[at - 1] === revisionParameter ? "0" : word));
       const [reply] = await this.#send(connection, [["FT.SEARCH", name, ...own]]);
       // These errors are about the query, whereas the others are about the index or the cluster.
-      if (/^(Syntax error|TOO_LARGE|ERR)/.test(errorOf(reply)) && !errorOf(reply).includes("newer release"))
+      if (/^(Syntax error|TOO_LARGE|ERR)/.test(errorOf(reply)))
         this.violations.add(`${JSON.stringify(own)} at ${connection.address} failed: ${errorOf(reply)}`);
       if (!Array.isArray(reply)) return;
       if (this.parts.hasRestarted?.(connection.address)) this.#reach("query-after-restart");
-      if (this.#awaitedUpgrade) this.#reach("query-after-upgrade");
     };
     await Promise.all(this.#readers.map(ask));
   }

@@ -16,8 +16,7 @@ const slices = {
 const faults = { faultEvery: { minMs: 1, meanMs: 1_500 }, faultFor: { minMs: 100, meanMs: 300 } };
 
 test("queries keep their invariant in every named state of search", async () => {
-  // The upgrade needs an old release, which runs with fixed parameters do not have.
-  const totals = new Totals(Object.keys(searchStates).filter((name) => name !== "query-after-upgrade"));
+  const totals = new Totals(Object.keys(searchStates));
   for (let seed = 1; totals.neverReached.length > 0; seed++) {
     assert.ok(seed <= 30, `never reached: ${totals.neverReached.join(", ")}`);
     const cache = seed % 2 === 0 ? ({ bytes: 6_000, policy: "allkeys-random" } as const) : undefined;

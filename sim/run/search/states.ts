@@ -9,7 +9,6 @@ export const searchStates = {
   "query-repeated": "a query is answered again at the same revision, usually by another member",
   "query-after-snapshot": "a member answers a query after it has loaded a snapshot",
   "query-after-restart": "a member answers a query after a restart",
-  "query-after-upgrade": "a query is answered after an old member had prevented FT.CREATE",
   "document-renamed": "RENAME moves a key to or from a prefix of the indexes",
   "document-evicted": "eviction removes a document",
   "documents-flushed": "FLUSHALL removes documents and their index",

@@ -40,7 +40,6 @@ export class LeavingClient extends Client {
   readonly #returns = new ReturnedElementsClient({
     ...{ process: this.process, random: this.random, sockets: this.parts.sockets, database: 0 },
     pickAddress: () => this.pickNode().client,
-    isUpgraded: () => true,
   });
 
   protected async work(): Promise<void> {

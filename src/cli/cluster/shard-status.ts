@@ -56,7 +56,7 @@ export function shardsText(shards: readonly ShardStatus[], notes: readonly strin
     health.severity === "ok" ? [`All ${shards.length} shards are healthy.`] : problemLines(health, colors);
   const reachable = shards.flatMap((one) => ("status" in one ? [one.status] : []));
   const recovery = reachable.length === shards.length ? recoveryLines(reachable) : [];
-  return `${[...tables, ...clusterIdLines(reachable[0]), ...recovery, ...clusterPortLines(reachable), ...toleranceLines(shards), ...notes, ...summary].join("\n")}\n`;
+  return `${[...tables, ...clusterIdLines(reachable[0]), ...recovery, ...toleranceLines(shards), ...notes, ...summary].join("\n")}\n`;
 }
 
 /** Says how many members may fail, in one line for all shards with the same result. */
@@ -75,16 +75,6 @@ function toleranceLines(shards: readonly ShardStatus[]): string[] {
           : `Shards ${ids.join(", ")} (each)`;
     return `${where}: ${line.toLowerCase()}`;
   });
-}
-
-/** Recommends the remaining upgrade step of a cluster that release 0.2.0 has split. It does not affect the health. */
-function clusterPortLines(shards: readonly ClusterStatus[]): string[] {
-  const lacking = shards.flatMap(({ members }) => members).filter(({ report }) => report?.needsClusterPort);
-  if (lacking.length === 0) return [];
-  return [
-    `Recommended: give Redis Cluster clients their own port with cluster-client-listen (not set for ${lacking.map(({ id }) => id).join(", ")}).`,
-    "Until then, as in release 0.2.0, keyspace events, KEYS in a script and DBSIZE after READONLY cover only one shard.",
-  ];
 }
 
 function healthOfShards(shards: readonly ShardStatus[]): Health {

@@ -135,12 +135,7 @@ async function runNode(
   const stop = onStopSignals(logger, () => runner.stop(), member !== undefined);
   if (isSupervised) stopWithParent(stop);
   if (member?.role.containerBytes !== undefined)
-    // A supervisor of release 0.2.0, which may restart a member after the package was upgraded, sends a number.
-    process.on("message", (share: MemoryShare | number) =>
-      runner.node.resize(
-        typeof share === "number" ? { containerBytes: share, collectorBytes: share } : share,
-      ),
-    );
+    process.on("message", (share: MemoryShare) => runner.node.resize(share));
   if (await runner.node.ready) {
     logger.info(portsMessage(ports));
     // With a callback, `send` does not throw if the parent has just died.

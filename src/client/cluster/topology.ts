@@ -29,12 +29,10 @@ export interface Report {
 /** Asks for the part of a node's status that needs no permission. It also subscribes to topology pushes. */
 export const topologyQuery: readonly RequestArgument[] = ["HELLO", 3, "TOPOLOGY"];
 
-/** Fetches a node's status. Members of 0.6.0 and earlier only have KVORUM STATUS, and those of 0.2.0 lack NOTIFY. */
+/** Fetches a node's status. Members of 0.6.0 have only KVORUM STATUS. */
 export async function statusFrom(ask: (words: readonly RequestArgument[]) => Promise<Reply>): Promise<Reply> {
   const topology = await ask(topologyQuery);
-  if (topology instanceof Map && topology.has("members")) return topology;
-  const status = await ask(["KVORUM", "STATUS", "NOTIFY"]);
-  return status instanceof ReplyError && !lacksStatusCommand(status) ? ask(["KVORUM", "STATUS"]) : status;
+  return topology instanceof Map && topology.has("members") ? topology : ask(["KVORUM", "STATUS", "NOTIFY"]);
 }
 
 /** Parses the result of `statusFrom`. Returns undefined if it has an unexpected shape. */

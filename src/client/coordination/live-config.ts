@@ -291,7 +291,7 @@ function setInDocument(key: commands.Key, { jsonPath, json }: DocumentWrite): co
   return { kind: "write", words: ["JSON.SET", key, jsonPath, json], convert: commands.isDone };
 }
 
-/** Builds the command that reads the revision of an existing document. Unlike JSON.GETREV, it also works with release 0.3.0. */
+/** Builds the command that reads the revision of an existing document. */
 function documentRevision(key: commands.Key): commands.Command<Revision | null> {
   const convert = (reply: Reply): Revision | null =>
     reply === null ? null : readingOf("", reply, "bytes").entries[0]!;

@@ -350,16 +350,6 @@ export class Executor implements NestedExecutor {
   }
 
   /**
-   * Whether a write stays within the work limit and may be proposed. Engine versions before
-   * `boundedTransactions` execute a transaction however long it takes. Under those, the member that received the
-   * transaction checks it with a dry run.
-   */
-  staysInBounds(command: Command, args: Arguments): boolean {
-    if (this.state.rules.boundedTransactions) return true;
-    return this.finishesWithin(this.state.scriptTime.limitMs, command, args, 0);
-  }
-
-  /**
    * Whether a script or transaction finishes within `ms` of counted time (the deterministic estimate of CPU
    * time), according to a dry run that is rolled back. True for any other command. A dry run allocates real pages,
    * so a write must have passed `hasRoomFor`.

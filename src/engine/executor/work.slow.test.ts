@@ -16,7 +16,6 @@ import { EngineClient } from "../../../test/support/engine/harness.ts";
 import { anyWrite } from "../../../test/support/engine/random-writes.ts";
 import { loadedCopy } from "../../../test/support/engine/snapshot-chunks.ts";
 import { testSize } from "../../../test/support/test-size.ts";
-import { commandNamed } from "../../protocol/commands/table.ts";
 import { Engine } from "../engine.ts";
 import { limitsOf } from "../replicated-limits.ts";
 import { SnapshotImage } from "../snapshot/image.ts";
@@ -33,19 +32,13 @@ test("10,000 typical commands fit into the lowest time limit", () => {
   }
 });
 
-test("until all members support the work limit, a transaction is executed however long it takes", () => {
+test("a transaction in a log entry from before the work limit is executed however long it takes", () => {
   const engine = new Engine([1, 2]);
   assert.ok(engine.version < introducedIn.boundedTransactions);
   engine.advance(1_700_000_000_000, 0);
   const large = Buffer.alloc(limitsOf(1).elementBytesMax, "v");
   execute(engine, itemOf([["SET", "large", large]]));
   const copies = Array.from({ length: 4 }, (_, i): Words => ["COPY", "large", `copy:${i}`]);
-  // So the member that receives it from a client does a trial run before proposing it.
-  const before = [dump(engine), stateHash(engine)];
-  const exec = commandNamed("exec")!;
-  assert.equal(engine.executor.staysInBounds(exec, itemOf(copies)), false);
-  assert.equal(engine.executor.staysInBounds(exec, itemOf(copies.slice(2))), true);
-  assert.deepEqual([dump(engine), stateHash(engine)], before);
   assert.match(execute(engine, itemOf(copies)), /^\*4\r\n/);
 });
 

@@ -435,17 +435,13 @@ export class State {
     return `too many leases: the limit is ${leasesMax}. Revoke some, or wait until they expire`;
   }
 
-  /** Members are exempt from the session limit. Each needs one session at a time, which expires within a minute. */
-  get admitsMemberSession(): boolean {
-    return this.rules.isolatedLimits || this.sessions.openRefusal === "";
-  }
-
   /**
    * Opens a session that deduplicates a member's forwarded batches. Returns its ID, or 0 if too many are
    * open.
    */
   openSession(ttlMs: number): number {
-    if (!this.admitsMemberSession) return 0;
+    // Members are exempt from the limit. Each needs one session at a time, which expires within a minute.
+    if (!(this.rules.isolatedLimits || this.sessions.openRefusal === "")) return 0;
     this.revision = this.shard.nextSessionId(this.revision);
     this.sessions.open(this.revision, ttlMs);
     return this.revision;

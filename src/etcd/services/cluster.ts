@@ -1,6 +1,5 @@
 import { type Address, formatAddress, parseAddress } from "../../base/address.ts";
 import { KvorumError } from "../../base/errors.ts";
-import { rulesAt } from "../../engine/version.ts";
 import { encodeMemberMetadata } from "../../peers/member-metadata.ts";
 import { isEncrypted } from "../../platform/net/tls-port.ts";
 import type { Random } from "../../platform/random.ts";
@@ -50,13 +49,12 @@ export function clusterService(
       const peer = addressIn(peerURLs[0] ?? "");
       if (members().some((member) => member.peer?.host === peer.host && member.peer.port === peer.port))
         throw peerExists;
-      const { assignedEtcdIds } = rulesAt(server.replica.store.version);
       const id = freeId(members().map((member) => member.id));
       const about = encodeMemberMetadata({
         peer: formatAddress(peer),
         client: formatAddress(clientOf(peer)),
         incarnation: "",
-        ...(assignedEtcdIds && { etcdId: random.bytes(8).toString("hex") }),
+        etcdId: random.bytes(8).toString("hex"),
         ...(isLearner ? {} : { wantsVote: true as const }),
       });
       await change(host, { type: "addLearner", id, about });

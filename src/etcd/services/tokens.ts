@@ -49,7 +49,7 @@ export class Tokens {
 
   /**
    * Returns a token's HMACs. They cover the user's passwords, so changing them invalidates the token. The one
-   * for the previous cluster secret comes first, because earlier releases check only the first.
+   * for the previous cluster secret comes first, because members that do not have the new secret yet know only that.
    */
   #signaturesOf({ name, rules }: User, nonce: string): string[] {
     const { access, settings } = this.#server;

@@ -13,9 +13,9 @@ export interface StoredHardState {
   readonly vote: string;
   /** A log index known to be committed. It may lag behind the actual commit index. */
   readonly commit: number;
-  /** The term of the entry at `commit`. Releases before 0.2.0 neither write nor read it. */
+  /** The term of the entry at `commit`. Absent in the files of releases before 0.2.0. */
   readonly commitTerm?: number;
-  /** Set after the member has lost entries that it may have acknowledged. Releases before 0.2.0 ignore it. */
+  /** Set after the member has lost entries that it may have acknowledged. */
   readonly lostEntries?: LostEntries;
 }
 

@@ -30,7 +30,7 @@ export class SourceStats {
     return this.#sum(/^rdb_changes_since_last_save:(\d+)/gm);
   }
 
-  /** kvorum's count of writes by clients, or undefined unless all nodes run 0.3.0 or later. */
+  /** kvorum's count of writes by clients, or undefined if a node does not report it. */
   get writes(): number | undefined {
     const isReported = [...this.#infos.values()].every((info) => info.includes("tracking_total_writes:"));
     return isReported ? this.#sum(/^tracking_total_writes:(\d+)/gm) : undefined;

@@ -28,13 +28,12 @@ export async function raiseRevision(
 
 /** Raises the revision of every shard that stores keys of `db`. Resolves with the cause of a failure, or "". */
 async function raiseIn(cluster: ClusterKeys, db: number, revision: number): Promise<string> {
-  // Release 0.2.0 has only ETCD RAISE, which reaches the home shard if etcd-database is set.
   const reply = await cluster.call(db, ["ETCD", "RAISE", revision]);
   const isRefused = reply instanceof ReplyError;
   if (!isRefused && db !== 0) return "";
   const shards = (await cluster.shards()).filter(({ shard }) => db === 0 || shard === homeShard);
   if (isRefused && shards.length === 0)
-    return isUnsupported(reply) ? "not all members run 0.2.0 or later" : reply.message;
+    return isUnsupported(reply) ? "the destination has no revisions" : reply.message;
   try {
     for (const shard of shards) await cluster.callShard(shard, db, ["ETCD", "RAISESHARD", revision]);
     return "";

@@ -1,8 +1,8 @@
 import { sleep } from "../../platform/clock.ts";
+import type { Replica } from "../../replica/contract.ts";
 import { ConfigError } from "../../settings/config-error.ts";
 import type { Node } from "../node.ts";
 import type { NodeConfig } from "../node-config.ts";
-import type { PublicReplica } from "../public-replica.ts";
 import type { Ending } from "../storage.ts";
 import { advanceTime, applySentCommands } from "./advance-time.ts";
 import { Endpoints } from "./endpoints.ts";
@@ -53,7 +53,7 @@ export class EmbeddedNode extends Endpoints implements Node, AsyncDisposable {
     return new EmbeddedNode(config, run);
   }
 
-  get replica(): PublicReplica {
+  get replica(): Replica {
     return this.#run.node.replica;
   }
 

@@ -1,7 +1,6 @@
 import { parseAddress } from "../../base/address.ts";
 import { type Alarm, isShutdownAlarm } from "../../base/health.ts";
 import { limits } from "../../base/limits.ts";
-import { rulesAt } from "../../engine/version.ts";
 import type { PeerNetwork } from "../../peers/network.ts";
 import type { PeerRequest } from "../../peers/requests.ts";
 import type { Clock, Timer } from "../../platform/clock.ts";
@@ -157,8 +156,7 @@ export class HealthMonitor implements HealthView {
     if (network === undefined || !network.isUp(id) || this.#sending.has(id) || !this.#isDue(id, alarms))
       return;
     const address = parseAddress(network.addressOf(id) ?? "");
-    // Skip members of earlier releases, which do not support the "alarms" request.
-    if (address === undefined || !rulesAt(network.engineVersionOf(id)).alarmReports) return;
+    if (address === undefined) return;
     this.#sending.add(id);
     this.#sent.set(id, { alarms, atMs: this.#clock.monotonicMs() });
     // Errors can be ignored: active alarms are resent, and cleared ones expire at the receiver.

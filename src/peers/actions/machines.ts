@@ -8,11 +8,10 @@ export type MachineReport = {
   readonly peer: string;
   /** The `shards` setting of the machine. */
   readonly shards: number;
-  /** The number of machines in its `cluster` setting; absent in release 0.2.0. */
+  /** The number of machines in its `cluster` setting. */
   readonly founders?: number;
   readonly members: readonly MemberReport[];
-  /** Absent if the supervisor runs release 0.2.0. */
-  readonly memory?: MachineMemory;
+  readonly memory: MachineMemory;
   /** Whether the machine had no data when its supervisor started. */
   readonly isNew?: boolean;
 };
@@ -32,7 +31,7 @@ export interface MemberReport {
   readonly state: "joining" | "starting" | "ready";
   /** The ticket of the split for which the directory was created, if any. */
   readonly split?: number | undefined;
-  /** The random ID of the directory, once it belongs to a cluster; absent in release 0.2.0. */
+  /** The random ID of the directory, once it belongs to a cluster. */
   readonly incarnation?: string | undefined;
   /** The last error of a process that keeps exiting. */
   readonly problem?: string | undefined;

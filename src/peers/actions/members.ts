@@ -11,7 +11,7 @@ export type PortAccess = {
   readonly hash?: string | undefined;
 };
 
-/** How a member verifies client certificates. Older releases omit fields. */
+/** How a member verifies client certificates. */
 export type ClientVerification = {
   readonly tlsAuthClients?: string;
   /** The hash of the CA file; absent without TLS. */

@@ -27,50 +27,51 @@ import type {
 
 /**
  * All actions: the requests that members and supervisors send to a member of any shard. Names and fields are sent
- * as JSON between releases, so they must not change. An older release ignores a new field, and rejects a new action
- * with an error of the kind "unknownAction". Add an action if ignoring a field would be unsafe.
+ * as JSON between releases, so they must not change. The previous release ignores a new field, and rejects a new
+ * action. Add an action if ignoring a field would be unsafe.
  *
  * An action that is sent to a shard must be idempotent, because a slow member makes the next one execute it too.
  */
 interface Actions {
   // Discovery and monitoring
-  ping: AtMember<"0.2.0", Empty, { runId: string }>;
-  exchange: AtMember<"0.2.0", MapReport, MapReport>;
-  members: AtLeader<"0.2.0", Empty, { members: readonly ShardMember[] }>;
-  load: AtMember<"0.2.0", Empty, { commandsPerSecond: number }>;
-  "member-load": AtMember<"0.2.0", Empty, { commandsPerSecond: number }>;
+  ping: AtMember<Empty, { runId: string }>;
+  exchange: AtMember<MapReport, MapReport>;
+  members: AtLeader<Empty, { members: readonly ShardMember[] }>;
+  load: AtMember<Empty, { commandsPerSecond: number }>;
+  "member-load": AtMember<Empty, { commandsPerSecond: number }>;
 
   // From supervisors
-  home: AtMember<"0.2.0", Empty, { seeds: string[] }>;
-  report: AtLeader<"0.2.0", { report: MachineReport; known: Assignments | undefined }, Assignments>;
-  access: AtMember<"0.3.0", Empty, PortAccess>;
+  home: AtMember<Empty, { seeds: string[] }>;
+  report: AtLeader<{ report: MachineReport; known: Assignments | undefined }, Assignments>;
+  access: AtMember<Empty, PortAccess>;
 
   // From the SHARD command to the controller
-  operation: AtLeader<"0.2.0", Empty, ControllerStatus>;
-  "preview-split": AtLeader<"0.3.0", SplitPoint, SplitReport>;
-  "start-split": AtLeader<"0.2.0", Start & SplitPoint & { isForced?: boolean }, ControllerStatus>;
-  "start-checked-split": AtLeader<"0.3.0", Start & SplitPoint & { isForced?: boolean }, ControllerStatus>;
-  "start-merge": AtLeader<"0.3.0", Start & { shard?: number | undefined; force?: boolean }, ControllerStatus>;
-  "start-rebalance": AtLeader<"0.2.0", Start & RebalanceRequest, ControllerStatus>;
-  "start-full-rebalance": AtLeader<"0.3.0", Start & RebalanceRequest, ControllerStatus>;
-  "cancel-operation": AtLeader<"0.2.0", { id: number }, ControllerStatus>;
+  operation: AtLeader<Empty, ControllerStatus>;
+  "preview-split": AtLeader<SplitPoint, SplitReport>;
+  "start-split": AtLeader<Start & SplitPoint & { isForced?: boolean }, ControllerStatus>;
+  /** The name under which release 0.6.0 sends "start-split" unless it is forced. */
+  "start-checked-split": AtLeader<Start & SplitPoint & { isForced?: boolean }, ControllerStatus>;
+  "start-merge": AtLeader<Start & { shard?: number | undefined; force?: boolean }, ControllerStatus>;
+  "start-rebalance": AtLeader<Start & RebalanceRequest, ControllerStatus>;
+  /** The name under which release 0.6.0 sends "start-rebalance" with `voters`. */
+  "start-full-rebalance": AtLeader<Start & RebalanceRequest, ControllerStatus>;
+  "cancel-operation": AtLeader<{ id: number }, ControllerStatus>;
 
   // Splits
-  "check-split": AtMember<"0.2.0", Empty, Empty>;
-  conflicts: AtMember<"0.3.0", ConflictQuery, ConflictReply>;
-  memory: AtMember<"0.3.0", { cut?: number }, ShardMemory>;
-  split: AtLeader<"0.2.0", SplitPlan, SplitProgress>;
-  "cancel-split": AtMember<"0.2.0", Ticket, SplitProgress>;
-  "catch-up": AtMember<"0.2.0", Empty, { isCaughtUp: boolean; keys: number } & ClientVerification>;
-  "get-ready": AtMember<"0.2.0", Empty, Empty>;
-  release: AtMember<"0.2.0", Ticket, { isReleased: boolean }>;
+  "check-split": AtMember<Empty, Empty>;
+  conflicts: AtMember<ConflictQuery, ConflictReply>;
+  memory: AtMember<{ cut?: number }, ShardMemory>;
+  split: AtLeader<SplitPlan, SplitProgress>;
+  "cancel-split": AtMember<Ticket, SplitProgress>;
+  "catch-up": AtMember<Empty, { isCaughtUp: boolean; keys: number } & ClientVerification>;
+  "get-ready": AtMember<Empty, Empty>;
+  release: AtMember<Ticket, { isReleased: boolean }>;
 
   // Merges
-  merge: AtLeader<"0.3.0", MergePlan, MergeProgress>;
-  "cancel-merge": AtMember<"0.3.0", Ticket, MergeProgress>;
-  "merge-outcome": AtLeader<"0.3.0", Ticket, { isReleased: boolean | undefined }>;
+  merge: AtLeader<MergePlan, MergeProgress>;
+  "cancel-merge": AtMember<Ticket, MergeProgress>;
+  "merge-outcome": AtLeader<Ticket, { isReleased: boolean | undefined }>;
   "begin-import": AtLeader<
-    "0.3.0",
     Ticket & {
       shard: number;
       first: number;
@@ -81,82 +82,65 @@ interface Actions {
     },
     { isOpen: boolean; isSwept: boolean }
   >;
-  "import-part": AtLeader<"0.3.0", ImportPart, ImportPosition>;
-  "end-import": AtLeader<"0.3.0", Ticket & { isReleased: boolean }, { merged: Tombstones }>;
-  "cluster-time": AtLeader<"0.3.0", Empty, { timeMs: number; wallAheadMs: number }>;
-  tombstones: AtLeader<"0.3.0", Empty, { merged: Tombstones | undefined; isSupported: boolean }>;
+  "import-part": AtLeader<ImportPart, ImportPosition>;
+  "end-import": AtLeader<Ticket & { isReleased: boolean }, { merged: Tombstones }>;
+  "cluster-time": AtLeader<Empty, { timeMs: number; wallAheadMs: number }>;
+  /** Release 0.6.0 merges only if the reply has `isSupported`. */
+  tombstones: AtLeader<Empty, { merged: Tombstones | undefined; isSupported: true }>;
 
   // Rebalancing
-  "move-member": AtLeader<"0.2.0", MoveRequest, MoveProgress>;
-  transfer: AtLeader<"0.2.0", { id: string }, Empty>;
-  "cluster-clients": AtMember<"0.3.0", Empty, { areKnown: boolean }>;
+  "move-member": AtLeader<MoveRequest, MoveProgress>;
+  transfer: AtLeader<{ id: string }, Empty>;
+  "cluster-clients": AtMember<Empty, { areKnown: boolean }>;
   depart: AtMember<
-    "0.3.0",
     { undo?: boolean; isFinal?: boolean; hasClusterClients?: boolean },
     { isDrained?: boolean }
   >;
 
   // Users, settings and functions
-  "locate-users": AtMember<
-    "0.2.0",
-    Empty,
-    { peer: string; digest: Digest; settings: Digest; functions: Digest }
-  >;
-  "compare-users": AtLeader<"0.2.0", Empty, Empty>;
-  "copy-users": AtLeader<"0.2.0", Empty, { shards: readonly number[] }>;
-  "copy-settings": AtLeader<"0.3.0", Empty, { shards: readonly number[] }>;
-  reconcile: AtLeader<"0.3.0", Empty, { difference: string }>;
-  "set-script-time": AtLeader<"0.4.0", { ms: number }, Empty>;
-  "apply-changes": AtMember<"0.4.0", { times: ChangeTimes }, { isBehind: boolean }>;
+  "locate-users": AtMember<Empty, { peer: string; digest: Digest; settings: Digest; functions: Digest }>;
+  "compare-users": AtLeader<Empty, Empty>;
+  "copy-users": AtLeader<Empty, { shards: readonly number[] }>;
+  "copy-settings": AtLeader<Empty, { shards: readonly number[] }>;
+  reconcile: AtLeader<Empty, { difference: string }>;
+  "set-script-time": AtLeader<{ ms: number }, Empty>;
+  "apply-changes": AtMember<{ times: ChangeTimes }, { isBehind: boolean }>;
 
   // Forwarded commands and notifications
-  session: AtMember<
-    "0.2.0",
-    { id: number },
-    { ttlMs?: number | undefined; owner?: string; isElsewhere?: true }
-  >;
-  unblock: AtMember<"0.2.0", Unblock, { outcome: boolean | string }>;
-  inspectScript: AtMember<"0.3.0", { digest: string }, { publishes: boolean | undefined }>;
-  awaitDelivery: AtMember<"0.3.0", Empty, Empty>;
-  "record-keyspace-events": AtMember<"0.3.0", Empty, Empty>;
-  "record-changed-keys": AtMember<"0.3.0", Empty, Empty>;
+  session: AtMember<{ id: number }, { ttlMs?: number | undefined; owner?: string; isElsewhere?: true }>;
+  unblock: AtMember<Unblock, { outcome: boolean | string }>;
+  inspectScript: AtMember<{ digest: string }, { publishes: boolean | undefined }>;
+  awaitDelivery: AtMember<Empty, Empty>;
+  "record-keyspace-events": AtMember<Empty, Empty>;
+  "record-changed-keys": AtMember<Empty, Empty>;
 
   // CLIENT and OBJECT IDLETIME, with or without shards
   listClients: AtMember<
-    "0.3.0",
     Recipient & { filter: ClientFilter; fromId: number },
     { lines: string; nextId?: number }
   >;
-  killClients: AtMember<"0.3.0", Recipient & { filter: ClientFilter }, { killed: number }>;
-  unblockClient: AtMember<"0.3.0", Recipient & Unblock, { outcome?: boolean | string }>;
+  killClients: AtMember<Recipient & { filter: ClientFilter }, { killed: number }>;
+  unblockClient: AtMember<Recipient & Unblock, { outcome?: boolean | string }>;
   "last-read": AtMember<
-    "0.3.0",
     { keys: readonly KeyId[] },
     { readTimes?: readonly (number | null | undefined)[]; restartedMs?: number }
   >;
 
   // SYNC
-  rdbProbe: AtMember<"0.3.0", Empty, { extent: RdbExtent; peer: string }>;
-  rdbOpen: AtMember<"0.3.0", Empty, { id: string; extent: RdbExtent }>;
-  rdbRead: AtMember<
-    "0.3.0",
-    { id: string; sequence: number },
-    { isDone: true } | { isDone?: never; chunk: string }
-  >;
-  rdbClose: AtMember<"0.3.0", { id: string }, Empty>;
+  rdbProbe: AtMember<Empty, { extent: RdbExtent; peer: string }>;
+  rdbOpen: AtMember<Empty, { id: string; extent: RdbExtent }>;
+  rdbRead: AtMember<{ id: string; sequence: number }, { isDone: true } | { isDone?: never; chunk: string }>;
+  rdbClose: AtMember<{ id: string }, Empty>;
 }
 
-type Release = `${number}.${number}.${number}`;
-
-/** An action that any member executes, from the release `Since` on. */
-interface AtMember<Since extends Release, Request, Reply> {
-  readonly since: Since;
+/** An action that any member executes. */
+interface AtMember<Request, Reply> {
   readonly request: Readonly<Request>;
   readonly reply: Readonly<Reply>;
 }
 
 /** An action that only the leader of a shard executes. */
-interface AtLeader<Since extends Release, Request, Reply> extends AtMember<Since, Request, Reply> {
+interface AtLeader<Request, Reply> extends AtMember<Request, Reply> {
   readonly needsLeader: true;
 }
 

@@ -55,7 +55,7 @@ function takeSample(detector: BusyDetector): void {
   const sample = { ticks, commandMsMax, command: Atomics.load(activity, 0) };
   if (!detector.isBusy(sample, systemClock.monotonicMs())) return;
   for (const [to, { lane, from }] of lanes) {
-    const frame = encodeFrame({ type: "busy", from, to, term, isLeader }, lane.frameFormat);
+    const frame = encodeFrame({ type: "busy", from, to, term, isLeader });
     lane.send(frame, frame[0]!.length);
   }
 }

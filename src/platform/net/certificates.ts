@@ -21,7 +21,7 @@ export interface MemberCertificates {
   readonly options: Certificates["options"];
   /**
    * The certificate of the client ports, if it is a separate one from the same CA. Members without a peer
-   * certificate, including those of releases before 0.3.0, may accept only this one.
+   * certificate may accept only this one.
    */
   readonly fallback?: Certificates["options"] | undefined;
 }

@@ -3,7 +3,7 @@ import { reached } from "../../base/reached.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { batchHeaderBytes, encodeEntry, writeBatchTime } from "../../engine/executor/batch.ts";
 import { encodeArguments } from "../../engine/executor/transaction.ts";
-import { encodeEngineVersion, engineVersionMax } from "../../engine/version.ts";
+import { encodeEngineVersion, engineVersionMax, previousRelease } from "../../engine/version.ts";
 import { entryKinds } from "../../log/entry.ts";
 import type { EntryKind, NodeId, Refusal } from "../../raft/types.ts";
 import type { Condition } from "../condition.ts";
@@ -59,8 +59,7 @@ export class LeaderEntries {
 
   /** Proposes an entry if one is due. Called at each tick. */
   tick(): void {
-    // Forget a version proposed in an earlier term, because that entry may never be committed.
-    if (this.#term !== this.#parts.consensus.term) this.proposedVersion = 1;
+    this.#forgetEarlierProposal();
     const { engine, time, consensus, outages } = this.#parts;
     const timeMs = time.estimate();
     outages.observe(timeMs);
@@ -90,11 +89,14 @@ export class LeaderEntries {
 
   /**
    * Returns the time for a client's entry that this node is about to append, or a refusal if the entry has to wait.
-   * After a pause or an outage, it first extends leases. In a new term, it proposes an entry that lists the live
+   * It first raises an engine version that is older than that of the previous release, and extends leases after a pause
+   * or an outage. In a new term, it proposes an entry that lists the live
    * members. Applying that entry removes the blocked clients of all other members.
    */
   prepareAppend(): number | Refusal {
     const { engine, time, consensus, progress, outages } = this.#parts;
+    const versionRefusal = this.#raiseToPreviousRelease();
+    if (versionRefusal !== undefined) return versionRefusal;
     const { countedMs } = time;
     const estimateMs = time.estimate();
     const refusal = outages.compensate(estimateMs);
@@ -105,7 +107,7 @@ export class LeaderEntries {
     // Unapplied entries may contain blocking commands too. One of them does not count: the no-op that began
     // this term.
     const mayWait = engine.waiters.count > 0 || consensus.status().lastIndex - progress.applied.index > 1;
-    if (!engine.rules.applications || !mayWait || this.#logPresent(timeMs)) this.#loggedTerm = consensus.term;
+    if (!mayWait || this.#logPresent(timeMs)) this.#loggedTerm = consensus.term;
     return timeMs;
   }
 
@@ -171,14 +173,29 @@ export class LeaderEntries {
     if (engine.version === engineVersionMax || !this.#leads()) return false;
     const version = this.#commonVersion();
     if (version <= engine.version) return false;
-    if (this.#mayWrite()) {
-      const isAppended = this.#write(entryKinds.engineVersion, encodeEngineVersion(version));
-      if (isAppended) {
-        reached("engine-version-raised");
-        this.proposedVersion = version;
-      }
-    }
+    if (this.#mayWrite()) this.#proposeVersion(version);
     return true;
+  }
+
+  /** Unapplied entries may raise the version too. This entry then has no effect, because a version is never lowered. */
+  #raiseToPreviousRelease(): Refusal | undefined {
+    const { engineVersion } = previousRelease;
+    if (this.#parts.engine.version >= engineVersion) return undefined;
+    this.#forgetEarlierProposal();
+    return this.proposedVersion >= engineVersion ? undefined : this.#proposeVersion(this.#commonVersion());
+  }
+
+  #proposeVersion(version: number): Refusal | undefined {
+    const refusal = this.#write(entryKinds.engineVersion, encodeEngineVersion(version));
+    if (refusal !== undefined) return refusal;
+    reached("engine-version-raised");
+    this.proposedVersion = version;
+    return undefined;
+  }
+
+  /** An entry of an earlier term may never be committed. */
+  #forgetEarlierProposal(): void {
+    if (this.#term !== this.#parts.consensus.term) this.proposedVersion = 1;
   }
 
   /** Whether this node is the leader and has applied all entries of earlier terms. */
@@ -193,25 +210,30 @@ export class LeaderEntries {
   }
 
   /**
-   * The highest engine version that all members support and allow, including learners. Every release supports
-   * version 1.
+   * The highest engine version that all members support and allow, including learners. One that has not
+   * reported its version may run the previous release.
    */
   #commonVersion(): number {
     const { configuration, roster } = this.#parts.consensus;
     return configuration.members.reduce(
-      (lowest, { id }) => Math.min(lowest, roster.engineVersionOf(id) ?? 1, roster.engineVersionHoldOf(id)),
+      (lowest, { id }) =>
+        Math.min(
+          lowest,
+          roster.engineVersionOf(id) ?? previousRelease.engineVersion,
+          roster.engineVersionHoldOf(id),
+        ),
       engineVersionMax,
     );
   }
 
-  /** Proposes an entry. Returns whether it was appended. */
-  #write(kind: EntryKind, payload: Buffer): boolean {
+  /** Proposes an entry. Returns undefined if it was appended. */
+  #write(kind: EntryKind, payload: Buffer): Refusal | undefined {
     const { consensus } = this.#parts;
     const { term } = consensus;
     const index = consensus.propose(kind, payload);
-    if (typeof index === "string") return false;
+    if (typeof index === "string") return index;
     this.#index = index;
     this.#term = term;
-    return true;
+    return undefined;
   }
 }

@@ -1,4 +1,4 @@
-import { engineVersionMax, rulesAt } from "../../engine/version.ts";
+import { engineVersionMax } from "../../engine/version.ts";
 import type { Peers } from "../../peers/contract.ts";
 import type { Config } from "../../raft/config.ts";
 import type { Member } from "../../raft/configuration.ts";
@@ -130,13 +130,6 @@ export class Roster {
   /** Whether a member has reported that it runs with `fsync interval`, so that a crash may lose its last second of writes. */
   syncsLate(id: NodeId): boolean {
     return this.#peers.syncsLate?.(id) ?? false;
-  }
-
-  /** Whether all members expect an idle leader to delay its heartbeats. Earlier releases take that for a stall. */
-  get allowsIdleHeartbeats(): boolean {
-    return this.#node.configuration.members.every(
-      ({ id }) => rulesAt(this.engineVersionOf(id)).idleHeartbeats,
-    );
   }
 
   /** The highest engine version that a member supports; undefined until it has reported one. */

@@ -1,4 +1,3 @@
-import { rulesAt } from "../../engine/version.ts";
 import type { Applied } from "../../peers/message.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { LogIndex, NodeId } from "../../raft/types.ts";
@@ -50,7 +49,6 @@ export class AppliedReports {
     const hasObservers = atMs - this.#lastReadMs < readsExpectedMs || this.#parts.hasListeners();
     const isUrgent = term !== sent.term || (hasObservers && !sent.hasObservers);
     if (!isUrgent && atMs - sent.atMs < (index === sent.index ? repeatMs : intervalMs)) return;
-    if (!this.#isSupportedBy(to)) return;
     this.#sent = { term, index, atMs, hasObservers };
     consensus.send({ type: "applied", from: id, to, index, hasObservers });
   }
@@ -62,10 +60,6 @@ export class AppliedReports {
 
   /** Returns the last entry that a member has applied. Without a report, that is taken to be the last one it stores. */
   indexOf(id: NodeId, stored: LogIndex): LogIndex {
-    return this.#isSupportedBy(id) ? Math.min(stored, this.#received.get(id) ?? stored) : stored;
-  }
-
-  #isSupportedBy(id: NodeId): boolean {
-    return rulesAt(this.#parts.consensus.roster.engineVersionOf(id)).appliedReports;
+    return Math.min(stored, this.#received.get(id) ?? stored);
   }
 }

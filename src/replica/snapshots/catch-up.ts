@@ -1,7 +1,5 @@
 import type { Engine } from "../../engine/engine.ts";
-import { rulesAt } from "../../engine/version.ts";
 import type { DataDirectory } from "../../log/directory/data-directory.ts";
-import type { Peers } from "../../peers/contract.ts";
 import type { BacklogReport } from "../../peers/message.ts";
 import type { LogIndex } from "../../raft/types.ts";
 import type { ReplayCost } from "../apply/replay-cost.ts";
@@ -11,7 +9,6 @@ export interface CatchUpParts {
   readonly engine: Engine;
   readonly member: Member;
   readonly directory: DataDirectory;
-  readonly peers: Peers;
   readonly cost: ReplayCost;
 }
 
@@ -38,13 +35,12 @@ export class CatchUp {
 
   /** Reports a lasting backlog to the leader. Must be called periodically. */
   tick(): void {
-    const { member, directory, peers, cost } = this.#parts;
+    const { member, directory, cost } = this.#parts;
     const { consensus, appliedIndex: index } = member;
     if (index < this.#targetIndex) {
       if (cost.totalMs - this.#startMs < Math.max(cost.limitMs * reportShare, cost.loadMs)) return;
       const { leaderId: to } = consensus;
       if (to === undefined || consensus.leads) return;
-      if (!rulesAt(peers.engineVersionOf?.(to)).backlogReports) return;
       const spentMs = Math.round(cost.msAfter(index));
       consensus.send({ type: "backlogReport", from: directory.identity.nodeId, to, index, spentMs });
       this.#hasReported = true;

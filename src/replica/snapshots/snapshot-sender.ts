@@ -1,7 +1,6 @@
 import { assert } from "../../base/assert.ts";
 import { limits } from "../../base/limits.ts";
 import { reached } from "../../base/reached.ts";
-import { rulesAt } from "../../engine/version.ts";
 import type { HeldSnapshot } from "../../log/snapshots/held-snapshot.ts";
 import type { SnapshotMeta } from "../../log/snapshots/snapshot-file.ts";
 import type { SnapshotStore } from "../../log/snapshots/snapshots.ts";
@@ -71,7 +70,7 @@ export class SnapshotSender {
       install,
       number: ++this.#lastTransferId,
       pin: () => this.#pin(meta),
-      windowBytesMax: () => this.#windowBytesFor(to),
+      windowBytesMax: () => limits.snapshotWindowBytes / this.#transfers.size,
       reserve: (bytes) => this.#reserve(bytes),
       onEnd: (result) => this.#ended(to, meta, result),
     });
@@ -106,15 +105,6 @@ export class SnapshotSender {
     if (snapshot.bytes > 0) return snapshot;
     await snapshot.release();
     throw new Error("the file is empty");
-  }
-
-  /**
-   * Returns the maximum unacknowledged bytes for a transfer to a member. Releases before 0.2.0 drop a chunk
-   * that arrives while they write the previous one, so they get 0, which means one chunk at a time.
-   */
-  #windowBytesFor(to: NodeId): number {
-    const version = this.#parts.peers.engineVersionOf?.(to) ?? 1;
-    return rulesAt(version).snapshotWindows ? limits.snapshotWindowBytes / this.#transfers.size : 0;
   }
 
   #reserve(bytes: number): number {

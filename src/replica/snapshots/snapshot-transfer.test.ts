@@ -6,7 +6,6 @@ import { directory, fixedRandom, HandClock } from "../../../test/support/log/har
 import { until } from "../../../test/support/until.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { SnapshotImage } from "../../engine/snapshot/image.ts";
-import { engineVersionMax, introducedIn } from "../../engine/version.ts";
 import { DataDirectory } from "../../log/directory/data-directory.ts";
 import { type SnapshotMeta, snapshotFormat } from "../../log/snapshots/snapshot-file.ts";
 import type { PeerMessage, SnapshotPiece } from "../../peers/message.ts";
@@ -33,8 +32,6 @@ class Pair {
   readonly complete: InstallSnapshot[] = [];
   /** Messages in flight. */
   readonly messages: PeerMessage[] = [];
-  /** The engine version that the member's release supports. */
-  memberVersion: number = engineVersionMax;
 
   private constructor(
     leader: DataDirectory,
@@ -49,7 +46,6 @@ class Pair {
       send: (message: PeerMessage) => void this.messages.push(message),
       listen() {},
       setMembers() {},
-      engineVersionOf: () => this.memberVersion,
     };
     const { clock } = this;
     const logger = silentLogger;
@@ -158,15 +154,12 @@ function metaOf({ keyspaces, revision, now, version }: Engine, index: number): S
   };
 }
 
-test("a member of an older release gets one piece at a time, and the snapshot is verified and adopted", async () => {
+test("a snapshot is sent in pieces, verified and adopted", async () => {
   const pair = await Pair.open();
-  pair.memberVersion = introducedIn.snapshotWindows - 1;
   const install = pair.install(7);
   pair.sender.send(install);
   for (let pieces = 0; pair.ends.length === 0; ) {
     const message = await pair.next();
-    await quiet();
-    assert.deepEqual(pair.messages, [], "one message at a time");
     if (message.type === "snapshotPiece") {
       assert.deepEqual([message.offset, message.bytes.length <= 100], [pieces * 100, true]);
       pieces++;

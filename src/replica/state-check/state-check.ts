@@ -1,6 +1,5 @@
 import { limits } from "../../base/limits.ts";
 import { reached } from "../../base/reached.ts";
-import { rulesAt } from "../../engine/version.ts";
 import type { StateCheckRequest, StateHashReport } from "../../peers/message.ts";
 import type { Member as Configured } from "../../raft/configuration.ts";
 import type { LogIndex, NodeId } from "../../raft/types.ts";
@@ -97,12 +96,12 @@ export class StateCheck {
 
   /** Starts a round if this member leads and one is due. Call it periodically. */
   tick(): void {
-    const { engine, id, intervalMs } = this.#parts;
+    const { id, intervalMs } = this.#parts;
     const consensus = this.#consensus;
     const { members } = consensus.configuration;
     for (const known of [this.#disputed, this.#outvoted, this.#reports])
       for (const other of known.keys()) if (!members.some((one) => one.id === other)) known.delete(other);
-    const isOn = intervalMs > 0 && engine.rules.stateChecks && members.length > 1;
+    const isOn = intervalMs > 0 && members.length > 1;
     if (!isOn || !consensus.leads || !this.#canHash || !this.#isDue) return;
     const request: StateCheckRequest = {
       type: "stateCheckRequest",
@@ -234,8 +233,7 @@ export class StateCheck {
   #broadcast(message: StateCheckRequest | StateHashReport): void {
     const consensus = this.#consensus;
     for (const { id: to } of consensus.configuration.members)
-      if (to !== message.from && rulesAt(consensus.roster.engineVersionOf(to)).stateChecks)
-        consensus.send({ ...message, to });
+      if (to !== message.from) consensus.send({ ...message, to });
   }
 
   #reportOf(id: NodeId): StateHashReport | undefined {

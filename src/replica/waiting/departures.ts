@@ -50,7 +50,7 @@ export class Departures {
 
   /** Records that a command without a client may be in flight. It has no waiter ID until it is applied. */
   doubt(): void {
-    if (this.#parts.engine.rules.confirmedDelivery) this.#doubts.raised++;
+    this.#doubts.raised++;
   }
 
   #isPending(): boolean {

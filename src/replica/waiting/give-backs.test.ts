@@ -9,7 +9,7 @@ import { lowerLimits } from "../../../test/support/with-limits.ts";
 import { limits } from "../../base/limits.ts";
 import { stateHash } from "../../engine/snapshot/state-hash.ts";
 import type { Waiter } from "../../engine/state/waiters/waiter.ts";
-import { engineVersionMax, introducedIn } from "../../engine/version.ts";
+import { engineVersionMax, introducedIn, previousRelease } from "../../engine/version.ts";
 import { ReplyError } from "../../protocol/reply.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { GiveBacks } from "./give-backs.ts";
@@ -376,7 +376,7 @@ for (const commits of [0, 1])
 
 const numbers = Array.from({ length: 210 }, (_, i) => i);
 
-for (const version of [introducedIn.heldReplies, engineVersionMax])
+for (const version of [previousRelease.engineVersion, engineVersionMax])
   for (const [fill, pop, list] of [
     [`RPUSH k ${numbers.join(" ")}`, "BLMPOP 0 1 k LEFT", "LRANGE k 0 -1"],
     [`RPUSH k ${numbers.join(" ")}`, "BLMPOP 0 1 k RIGHT", "LRANGE k 0 -1"],
@@ -471,16 +471,7 @@ for (const applied of [0, 1, 2])
     assert.deepEqual([run("LRANGE q 0 -1"), engine.returns.isTracking], ['["a", "b", "c", "d"]', false]);
   });
 
-test("before tickets, a push that fails does not stop the other parts", () => {
-  using _limits = lowerLimits({ elementsAtOnce: 1 });
-  const { run, finish, failures } = start(["BLMPOP 0 1 q LEFT COUNT 2"], introducedIn.heldReplies);
-  run("RPUSH q a b");
-  failures.push("UNKNOWN_OUTCOME");
-  finish();
-  assert.equal(run("LRANGE q 0 -1"), '["a"]');
-});
-
-for (const version of [introducedIn.heldReplies, engineVersionMax])
+for (const version of [previousRelease.engineVersion, engineVersionMax])
   for (const [owner, isSealed, elements] of [
     ["a client", false, '["c"]'],
     ["a link", false, '["a", "b", "c"]'],

@@ -6,14 +6,7 @@ import { isServed, placeAt, spanOf, type Waiter } from "../../engine/state/waite
 import { deadlineOf } from "../../engine/storage/memory/record.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { CallArgument } from "../caller.ts";
-import {
-  legacyPushes,
-  type Popped,
-  type PoppedElement,
-  partsOf,
-  readPopped,
-  withoutDropped,
-} from "./popped.ts";
+import { type Popped, type PoppedElement, partsOf, readPopped, withoutDropped } from "./popped.ts";
 
 /** Submits an internal write, and calls `done` once it is applied or may have been. */
 type Write = (words: readonly CallArgument[], db: number, done: (reply: Reply) => void) => void;
@@ -78,7 +71,7 @@ export class GiveBacks {
 
   /** Puts back the elements of a RESP2 reply that the engine has just written. `targets` are from before that reply. */
   add(waiter: Waiter, reply: Buffer, targets: ReadonlyMap<string, Target>): void {
-    const { db, args, session, sequence, state } = waiter;
+    const { args, session, sequence, state } = waiter;
     const engine = this.#engine;
     // There is nothing to do for an unconfirmed reply: the engine sends one only if it cannot put the elements back.
     if (state.name === "served" && state.confirmation === "pending") return;
@@ -90,14 +83,6 @@ export class GiveBacks {
     if (popped === undefined || target === undefined) return;
     // The sender of a link may still ask for the reply. A write in its session drops that, or fails because the sender has it.
     const prefix = session === 0 ? [] : ["SESSION", "ID", session, sequence + 2, sequence + 2];
-    if (!engine.rules.guardedReturns) {
-      const [first, ...others] = legacyPushes(popped);
-      this.#write([...prefix, ...first!], db, (outcome) => {
-        if (session !== 0 && outcome instanceof ReplyError) return;
-        for (const words of others) this.#write(words, db, () => {});
-      });
-      return;
-    }
     const { end } = popped;
     const origin = target.place;
     const elements = withoutDropped(popped.elements, new RemovalFilter(target.removals));

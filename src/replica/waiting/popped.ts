@@ -57,14 +57,3 @@ export function partsOf(elements: readonly PoppedElement[]): PoppedElement[][] {
   }
   return parts;
 }
-
-/** The commands that put elements back before `introducedIn.guardedReturns`. They ignore what has happened to the key. */
-export function legacyPushes({ key, end, elements }: Popped): CallArgument[][] {
-  return partsOf(elements)
-    .reverse()
-    .map((part) =>
-      end === "scores"
-        ? ["ZADD", key, "NX", ...part.flat()]
-        : [end === "left" ? "LPUSH" : "RPUSH", key, ...part.map(([, value]) => value).reverse()],
-    );
-}

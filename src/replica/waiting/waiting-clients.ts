@@ -108,7 +108,7 @@ export class WaitingClients implements Callers, WaitingCommands {
   /** Returns the form in which a blocking command is logged. The result is valid until the next call. */
   entryOf(args: Arguments, origin: Origin): Arguments {
     const { engine, consensus } = this.#parts;
-    if (!engine.rules.confirmedDelivery || !isSeen(origin)) return this.#prefix.plain(args);
+    if (!isSeen(origin)) return this.#prefix.plain(args);
     // A leader needs no revision, which keeps its prefix constant.
     return consensus?.leads
       ? this.#prefix.seen(args, 0, consensus.term)

@@ -217,13 +217,9 @@ class LongWrite implements Origin {
     origin.answered();
   }
 
-  /**
-   * Tells the members to release the stored parts. While the cluster's engine version is too old for KVORUM
-   * ABORT, the parts expire instead.
-   */
+  /** Tells the members to release the stored parts. */
   #offerAbort(): void {
-    const { engine, condition } = this.#parts;
-    if (this.#sent > 0 && engine.rules.longCommands && !condition.hasFailed) {
+    if (this.#sent > 0 && !this.#parts.condition.hasFailed) {
       if (!this.#offer(encodeCall(["KVORUM", "ABORT", this.#upload.id]), 0, this, 0)) return;
       this.#pending++;
     }

@@ -32,7 +32,6 @@ class Node {
   leads = false;
   leaderId: string | undefined = "n2";
   term = 1;
-  peerVersion = 7;
   commitIndex = 1;
   peerMatch = 1;
   /** How often the proposer has asked to run again. */
@@ -57,7 +56,6 @@ class Node {
         reset() {},
       },
       status: () => ({ peers: [{ id: "n3", match: this.peerMatch }] }),
-      roster: { engineVersionOf: () => this.peerVersion },
     };
     for (const name of ["leads", "leaderId", "term", "commitIndex"] as const)
       Object.defineProperty(consensus, name, { get: () => this[name] });
@@ -304,7 +302,7 @@ test("a lost session returns the batches sent under it, and forgets them afterwa
   assert.equal(node.sequencer.isIdle, true);
 });
 
-test("another member's entry is proposed if this node is the leader, and the member is notified either way", () => {
+test("another member's entry is proposed if this node is the leader, and the member is notified of a refusal", () => {
   const node = Node.withSession();
   const forward = { type: "forward", from: "n3", to: "n1", session: 9, sequence: 4, voters: 0 } as const;
   const { payload } = node.batch();
@@ -318,17 +316,16 @@ test("another member's entry is proposed if this node is the leader, and the mem
   const reply = { type: "forwardReply", from: "n1", to: "n3", session: 9, sequence: 4 };
   assert.deepEqual(answers, [
     { ...reply, refusal: "transferring" },
-    { ...reply, refusal: undefined },
+    undefined,
     { ...reply, refusal: "notLeader" },
   ]);
 });
 
-test("a member of this release gets a reply only for a large, repeated or rejected entry", () => {
+test("a member gets a reply only for a large, repeated or rejected entry", () => {
   const node = Node.withSession();
   const forward = { type: "forward", from: "n3", to: "n1", session: 9, sequence: 4, voters: 0 } as const;
   const replyTo = (sequence: number, bytes: number) =>
     node.forwarded({ ...forward, sequence, kind: entryKinds.commands, payload: Buffer.alloc(bytes) })?.type;
-  node.peerVersion = 8;
   assert.equal(replyTo(4, 100), "forwardReply", "this node does not lead");
   node.lead(2);
   assert.deepEqual(
@@ -344,7 +341,7 @@ test("a repeated entry is not appended while its first copy is being replicated"
   const batch = node.batch();
   batch.number(9, 4);
   const copies = (): number => {
-    assert.ok(node.forwarded({ ...forward, kind: entryKinds.commands, payload: batch.payload }));
+    node.forwarded({ ...forward, kind: entryKinds.commands, payload: batch.payload });
     return node.proposed.length;
   };
   node.propose = () => 1 + node.proposed.length;

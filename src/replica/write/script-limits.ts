@@ -1,7 +1,6 @@
 import type { Engine } from "../../engine/engine.ts";
 import { forEachNested } from "../../engine/executor/nested-commands.ts";
 import { copiesData, deliveryOptionsOf } from "../../engine/executor/write-memory.ts";
-import { rulesAt } from "../../engine/version.ts";
 import { encodeCall } from "../caller.ts";
 import type { Request } from "../contract.ts";
 import { noOrigin } from "../execute.ts";
@@ -13,7 +12,7 @@ import type { WriteQueue } from "./write-queue.ts";
  * that maxmemory allows. A write that copies stored data or may grow a Bloom filter, or XREADGROUP without COUNT, gets only the growth limit.
  */
 export function limitScripts(
-  { executor, growthLimit, version }: Engine,
+  { executor, growthLimit }: Engine,
   queue: WriteQueue,
   { command, args, origin: { scriptMemory } }: Pick<Request, "command" | "args" | "origin">,
   quorum: number,
@@ -22,9 +21,7 @@ export function limitScripts(
   const pages = executor.scriptPagesMax;
   const limitsPages = pages < Number.POSITIVE_INFINITY && !open.limitsScripts;
   const limitsGrowth =
-    scriptMemory !== undefined &&
-    (scriptMemory.isLimited || open.growthLimits !== undefined) &&
-    rulesAt(version).scriptGrowthLimits;
+    scriptMemory !== undefined && (scriptMemory.isLimited || open.growthLimits !== undefined);
   if (!limitsPages && !limitsGrowth) return;
   let hasScript = executor.table.commandsById[command.id]?.allocates === "script";
   let dependsOnData = false;
@@ -42,7 +39,7 @@ export function limitScripts(
     open.limitsScripts = true;
   }
   if (!limitsGrowth) return;
-  const roomBytes = rulesAt(version).bloomFilters ? scriptMemory.cacheRoomBytes?.() : undefined;
+  const roomBytes = scriptMemory.cacheRoomBytes?.();
   const totals = [...scriptMemory.allowance(), ...(roomBytes === undefined ? [] : [roomBytes])].map(
     (bytes) => growthLimit.totalBytes + Math.ceil(bytes),
   );

@@ -1,6 +1,5 @@
 import { limits } from "../../base/limits.ts";
 import { reservedBytes } from "../../engine/state/long-arguments/joined-command.ts";
-import { rulesAt } from "../../engine/version.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import { BulkList } from "../../protocol/bulk-list.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
@@ -18,19 +17,18 @@ export interface Split {
 
 /**
  * Decides how a write is split across log entries. Returns undefined if it goes into one. `args` is the write as
- * it is logged, and `version` is the cluster's engine version.
+ * it is logged.
  *
  * If one argument accounts for the size, only that is split, so that SET can store the assembled buffer
  * without a copy. Any other large write, such as a transaction, is split as a whole.
  */
-export function splitOf(command: Command, args: Arguments, version: number): Split | undefined {
+export function splitOf(command: Command, args: Arguments): Split | undefined {
   const { bytes, from, to } = args;
-  if (to - from <= limits.wholeArgumentBytesMax || !rulesAt(version).longArguments) return undefined;
+  if (to - from <= limits.wholeArgumentBytesMax) return undefined;
   const logged = commandOf(args);
   const index = command.route === "write" ? longArgumentOf(logged, args) : 0;
   const otherBytes = to - from - (index === 0 ? 0 : args.lengthOf(index));
-  if (otherBytes > limits.itemBytesMax && rulesAt(version).longCommands)
-    return { index: 0, bytes: bytes.subarray(from, to), headroom: 0 };
+  if (otherBytes > limits.itemBytesMax) return { index: 0, bytes: bytes.subarray(from, to), headroom: 0 };
   if (index === 0) return undefined;
   const headroom = reservedBytes(args, index, keyOf(logged));
   return { index, bytes: bytes.subarray(args.start[index]!, args.end[index]!), headroom };

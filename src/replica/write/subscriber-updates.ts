@@ -39,7 +39,7 @@ export class SubscriberUpdates {
     if (members[engine.subscribers.ownNumber]?.id !== id)
       engine.subscribers.ownNumber = members.findIndex((member) => member.id === id) & 0xff;
     const { live } = engine.subscribers;
-    if (live === undefined || live.isReplicated || !engine.rules.subscribersInScripts) return true;
+    if (live === undefined || live.isReplicated) return true;
     if (!queue.accepts(quorum)) return false;
     let isReady = true;
     forEachNested(command, args, ({ inner, innerAt }, words) => {
@@ -88,8 +88,8 @@ export class SubscriberUpdates {
 }
 
 /** Must be called directly before a write that may run a script is queued. Makes its entry use this member's counts. */
-export function selectCounts({ subscribers, rules }: Engine, queue: WriteQueue, quorum: number): void {
-  if (queue.open.selectsCounts || subscribers.live?.isEmpty !== false || !rules.subscribersInScripts) return;
+export function selectCounts({ subscribers }: Engine, queue: WriteQueue, quorum: number): void {
+  if (queue.open.selectsCounts || subscribers.live?.isEmpty !== false) return;
   const args = encodeCall(["KVORUM", "SUBSCRIBERS", subscribers.ownNumber]);
   queue.addWrite(args, 0, noOrigin, quorum, 0);
   queue.open.selectsCounts = true;

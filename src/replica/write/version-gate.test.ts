@@ -13,7 +13,6 @@ const hset = encodeArguments(["HSET", "h", "f", "v"].map((word) => Buffer.from(w
 
 test("a command that waits tries again at the next tick, although a later one is refused at once", () => {
   let nowMs = 0;
-  let known: number | undefined;
   let hold = Number.POSITIVE_INFINITY;
   const engine = new Engine([1, 2]);
   const members = ["n1", "n2"].map((id) => ({ id, isVoter: true, about: "" }));
@@ -22,21 +21,16 @@ test("a command that waits tries again at the next tick, although a later one is
     clock: { monotonicMs: () => nowMs } as Clock,
     consensus: {
       configuration: { members },
-      roster: { engineVersionOf: () => known, engineVersionHoldOf: () => hold },
+      roster: { engineVersionOf: () => undefined, engineVersionHoldOf: () => hold },
     } as unknown as Consensus,
     writeTimeoutMs: 1_000,
   });
   const refusal = (): string | undefined => gate.refusalOf(commandOf(hset), hset);
+  // Every member supports the command, so only the leader's entry is missing.
   assert.equal(refusal(), undefined);
   nowMs = 1_000;
-  assert.match(refusal()!, /^CLUSTERDOWN 'hset' waits until n1 reports/);
-  assert.equal(gate.isAwaited, true);
-
-  // All members have reported their release. Now the leader's entry has its own time.
-  known = engineVersionMax;
-  assert.equal(refusal(), undefined);
-  nowMs = 2_000;
   assert.match(refusal()!, /^CLUSTERDOWN 'hset' waits for a leader/);
+  assert.equal(gate.isAwaited, true);
   // A hold does not end by itself, so the command does not wait.
   hold = 1;
   assert.match(refusal()!, /^ERR 'hset' needs a newer release than engine-version-max allows on n1: to end/);

@@ -1,5 +1,6 @@
 import { newestWithin } from "../../engine/commands/versions.ts";
 import type { Engine } from "../../engine/engine.ts";
+import { previousRelease } from "../../engine/version.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Requirement } from "../../protocol/command-observer.ts";
@@ -18,7 +19,7 @@ export interface VersionGateParts {
 }
 
 /**
- * Keeps commands out of the log that a member on an older release could not apply. The engine version is the
+ * Keeps commands out of the log that a member of the previous release could not apply. The engine version is the
  * cluster-wide version of the rules for applying entries. A command that needs a higher one:
  *
  * - is rejected if a member has reported an older version, or holds the cluster at one;
@@ -45,17 +46,15 @@ export class VersionGate {
    * wait.
    */
   refusalOf(command: Command, args: Arguments): string | undefined {
-    const { since, what } = newestWithin(command, args);
-    return this.refusalUntil(since, what);
-  }
-
-  /** Like `refusalOf`, for anything that needs engine version `version`. The error text calls it `what`. */
-  refusalUntil(version: number, what: string): string | undefined {
+    const { since: version, what } = newestWithin(command, args);
     if (version <= this.#parts.engine.version) return "";
     const obstacle = this.obstacleTo({ since: version, what });
     if (obstacle !== undefined) return obstacle;
     const { roster, configuration } = this.#parts.consensus;
-    const unreported = configuration.members.find(({ id }) => roster.engineVersionOf(id) === undefined);
+    // Every member supports the engine version of the previous release.
+    const unreported = configuration.members.find(
+      ({ id }) => version > previousRelease.engineVersion && roster.engineVersionOf(id) === undefined,
+    );
     if (this.#mayWaitFor(unreported?.id ?? "")) return undefined;
     return unreported === undefined ? versionNotRaised(what) : releaseUnknown(what, unreported.id);
   }
@@ -81,9 +80,4 @@ export class VersionGate {
     if (mayWait) this.isAwaited = true;
     return mayWait;
   }
-}
-
-/** Whether an error reply says that a member's release is too old for the command. */
-export function needsNewerRelease(error: string): boolean {
-  return error.includes("needs a newer release");
 }

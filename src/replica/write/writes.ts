@@ -1,11 +1,7 @@
 import { reached } from "../../base/reached.ts";
 import type { Engine } from "../../engine/engine.ts";
-import { etcdRefusalWhileUpgrading } from "../../engine/etcd/upgrade-check.ts";
-import { tooMuchWork } from "../../engine/executor/apply-transaction.ts";
 import { isCostly } from "../../engine/executor/work.ts";
 import { engineVersionMax } from "../../engine/version.ts";
-import type { Arguments } from "../../protocol/arguments.ts";
-import type { Command } from "../../protocol/commands/definition.ts";
 import { commandOf, mayWait } from "../../protocol/commands/table.ts";
 import type { Condition } from "../condition.ts";
 import { DONE, LATER, type Origin, type Request, type Verdict } from "../contract.ts";
@@ -15,7 +11,6 @@ import type { Quorums } from "../read/quorums.ts";
 import type { ReadQueue } from "../read/read-queue.ts";
 import { pagesPerWait, type WaitingClients } from "../waiting/waiting-clients.ts";
 import { EntryPrefix } from "./entry-prefix.ts";
-import { versionForSize } from "./legacy-sizes.ts";
 import { LongWrites } from "./long-writes.ts";
 import { workSignatureOf } from "./pending-work.ts";
 import { Prefixer } from "./prefixer.ts";
@@ -84,9 +79,9 @@ export class Writes {
       origin.out.error(outOfMemory);
       return DONE;
     }
-    // The engine version is not the newest, so some members may run an older release.
+    // The engine version is not the newest, so some members may run the previous release.
     if (this.#engine.version < engineVersionMax) {
-      const refusal = this.#refusalWhileUpgrading(command, args);
+      const refusal = this.#versionGate.refusalOf(command, args);
       if (refusal !== "") {
         if (refusal === undefined || origin.isWaiting) return HOLD;
         origin.out.error(refusal);
@@ -108,7 +103,7 @@ export class Writes {
     const whole = sessionPrefix === undefined ? args : this.#prefixer.join(sessionPrefix, args);
     const outer = sessionPrefix === undefined ? command : commandOf(whole);
     const logged = isBlocking ? this.#waiting.entryOf(whole, origin) : whole;
-    const split = splitOf(outer, logged, this.#engine.version);
+    const split = splitOf(outer, logged);
     const mayBeSlow = !command.isPlain || isCostly[command.id];
     // A connection has only one blocking command in flight.
     const signature = mayBeSlow && !isBlocking ? workSignatureOf(command, args) : undefined;
@@ -165,19 +160,5 @@ export class Writes {
     if (!this.#versionGate.isAwaited) return;
     this.#versionGate.isAwaited = false;
     this.#queue.held.release();
-  }
-
-  /**
-   * Checks whether members of an older release would apply a write in the same way. Returns its error, "" if
-   * it may be proposed, or undefined if it has to wait.
-   */
-  #refusalWhileUpgrading(command: Command, args: Arguments): string | undefined {
-    const refusal = this.#versionGate.refusalOf(command, args);
-    if (refusal !== "") return refusal;
-    const what = `${command.fullName} of ${args.to - args.from} bytes`;
-    const sizeRefusal = this.#versionGate.refusalUntil(versionForSize(command, args), what);
-    if (sizeRefusal !== "") return sizeRefusal;
-    if (!this.#engine.executor.staysInBounds(command, args)) return tooMuchWork;
-    return etcdRefusalWhileUpgrading(this.#engine, command, args);
   }
 }

@@ -10,7 +10,6 @@ import {
 } from "../../engine/state/users/user.ts";
 import { UserRules } from "../../engine/state/users/user-rules.ts";
 import { defaultRules, defaultUser, roleMark } from "../../engine/state/users/users.ts";
-import { rulesAt } from "../../engine/version.ts";
 import { Arguments } from "../../protocol/arguments.ts";
 import { BulkList } from "../../protocol/bulk-list.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
@@ -269,8 +268,7 @@ export class AccessControl {
       port.isForClusterClients === true &&
       runsScript(command) &&
       args.is(2, "0") &&
-      replica.store.shard.isSharded &&
-      rulesAt(replica.store.version).clusterClientPorts;
+      replica.store.shard.isSharded;
     const isUnrestricted = this.#isOpen || this.users.get(user)?.isAll === true;
     if (isUnrestricted && !isMemoryFull && !refusesLeases && !isOneShard) return args;
     const { inner, innerAt: at } = command;

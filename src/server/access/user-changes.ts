@@ -2,7 +2,6 @@ import { KvorumError } from "../../base/errors.ts";
 import { applyChecked } from "../../engine/state/users/rule-checks.ts";
 import { noSuchPassword, UserRules } from "../../engine/state/users/user-rules.ts";
 import { defaultUser } from "../../engine/state/users/users.ts";
-import { rulesAt } from "../../engine/version.ts";
 import { ReplyError } from "../../protocol/reply.ts";
 import type { ServerContext } from "../context.ts";
 import type { Passwords } from "./passwords.ts";
@@ -17,12 +16,8 @@ export async function changeUser(
   const { access, replica } = server;
   // The caller's checks, and the first rules of "default", depend on whether the user exists.
   const condition = replica.store.users.find(name) === undefined ? "NX" : "XX";
-  const conditions = rulesAt(replica.store.version).conditionalUserChanges ? [condition] : [];
   const hashed = await withHashes(server, name, rules);
-  let reply = await access.store.write(["KVORUM", "USER", name, ...conditions, ...hashed]);
-  // During an upgrade, shard 0 may not know the condition yet. Retry without it.
-  if (access.store.isCopy && reply instanceof ReplyError && reply.code === "ERR")
-    reply = await access.store.write(["KVORUM", "USER", name, ...hashed]);
+  const reply = await access.store.write(["KVORUM", "USER", name, condition, ...hashed]);
   if (reply === null) throw new UserConflict();
   if (reply instanceof ReplyError) throw errorOfReply(reply);
 }

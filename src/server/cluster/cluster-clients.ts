@@ -1,6 +1,5 @@
 import { type Address, isWildcardHost } from "../../base/address.ts";
 import { limits } from "../../base/limits.ts";
-import { hasLegacySplit } from "../../engine/state/shard/shard-state.ts";
 import { sleep } from "../../platform/clock.ts";
 import { homeShard } from "../../protocol/shard-map.ts";
 import type { ServerSettings } from "../../settings/settings.ts";
@@ -42,21 +41,6 @@ export class ClusterClients {
     this.#port = port;
   }
 
-  /**
-   * Whether cluster clients use the client port with the behavior of release 0.2.0. A cluster that 0.2.0 has
-   * split keeps it until `cluster-client-listen` is set, because its firewall may admit only the client ports.
-   */
-  get isLegacyMode(): boolean {
-    const { replica, settings } = this.#server;
-    return settings.clusterClientListen === "" && hasLegacySplit(replica.store.shard);
-  }
-
-  /** Whether the operator should set `cluster-client-listen`. In the other modes, the port is never opened. */
-  get isPortRecommended(): boolean {
-    const { redirect, redisMode } = this.#server.settings;
-    return this.isLegacyMode && redirect === "forward" && redisMode === "cluster";
-  }
-
   /** See `isPublishedPort`. */
   get isPublished(): boolean {
     const { replica, settings } = this.#server;
@@ -65,7 +49,7 @@ export class ClusterClients {
 
   /** Whether the slot map and MOVED name the members' ports for cluster clients. */
   get arePortsAdvertised(): boolean {
-    return this.#server.replica.store.shard.isSharded && !this.isLegacyMode;
+    return this.#server.replica.store.shard.isSharded;
   }
 
   /** Whether a connection that has requested the slot map is open at this member. */
@@ -102,7 +86,7 @@ export class ClusterClients {
       await this.#port.open(host, port, bind);
     } catch (error) {
       const { message } = error as Error;
-      // Earlier releases ignore the settings of this port in these modes, so they must not prevent a start.
+      // Clients are never sent to this port in these modes, so it must not prevent a start.
       if (settings.redirect === "moved" || settings.redisMode === "standalone")
         return parts.logger.error(`the port for cluster-client-announce is not open: ${message}`);
       if (settings.clusterClientListen !== "" || settings.clusterClientAnnounce !== "") throw error;

@@ -29,10 +29,10 @@ export function oversizedRequest(
   if (command.route !== "local" || args.to - args.from <= limits.keyBytesMax) return "";
   const isPubSub = command.group === "pubsub";
   if (isPubSub) {
-    // Messages are relayed to all members, and those of older releases reject long ones.
+    // Messages are relayed to all members.
     const longest = args.lengthOf(args.longest);
     if (longest > elementBytesMax)
-      return `TOO_LARGE message exceeds the limit of ${elementBytesMax} bytes until all members are upgraded: it has ${longest}`;
+      return `TOO_LARGE message exceeds the limit of ${elementBytesMax} bytes: it has ${longest}`;
     if (command.publishes !== undefined) return "";
   }
   const count = isPubSub ? limits.argumentsMax : limits.serverCommandArgumentsMax;

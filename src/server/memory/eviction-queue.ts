@@ -24,8 +24,8 @@ export class EvictionQueue {
   /** Whether the replication layer is applying backpressure. `onProgress` is called when that ends. */
   isFull = false;
   /**
-   * The result of the last command. "refused" means that a member of an older release does not support
-   * eviction; "lost" means that a cluster or disk fault made it fail.
+   * The result of the last command. "refused" means that it was rejected before it was proposed, and "lost" that a
+   * cluster or disk fault made it fail.
    */
   outcome: "applied" | "refused" | "lost" = "applied";
   readonly #replica: Replica;

@@ -393,7 +393,7 @@ const recordOverheadBytes = 16;
 const stepBytesMax = 262_144;
 /**
  * How long to wait for the leader to announce its eviction policy, which normally takes one server tick (100
- * ms). A leader of release 0.1.0 announces nothing if it does not evict.
+ * ms).
  */
 const policyMsMax = 1_000;
 /** The time allowed for replicating a write of unpredictable size, in server ticks of 100 ms. */

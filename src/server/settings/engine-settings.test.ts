@@ -1,10 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { newestClient } from "../../../test/support/engine/harness.ts";
-import { newPagePool } from "../../../test/support/engine/page-pool.ts";
 import { memoryReplica, VirtualNode } from "../../../test/support/server/virtual-node.ts";
 import { VirtualTime } from "../../../test/support/virtual-time.ts";
-import { Engine } from "../../engine/engine.ts";
 import { sleep } from "../../platform/clock.ts";
 import { DONE } from "../../replica/contract.ts";
 import { MemoryReplica } from "../../replica/memory.ts";
@@ -65,12 +63,4 @@ test("until the settings are stored, only the commands that depend on them wait"
     admitted,
   );
   assert.deepEqual(new Set(replies.slice(5, 10).map((all) => all.at(-1))), new Set(["-CLUSTERDOWN"]));
-});
-
-test("while an older release prevents storing the settings, the first 16 databases work", async () => {
-  using time = new VirtualTime();
-  const replica = new MemoryReplica(new Engine([1, 2], newPagePool()), time, 8);
-  await using node = await VirtualNode.start(time, { databases: 32 }, replica);
-  const replies = await node.connect()("SELECT 15; EVAL return(1) 0; SELECT 16; GET k");
-  assert.deepEqual(replies, ["OK", "1", "OK", "-ERR"]);
 });

@@ -79,8 +79,6 @@ export class EngineSettings {
     const { replica } = this.#parts;
     if (db < replica.store.settings.databases && !readsSettings(command)) return "";
     if (db >= this.databases) return databaseOutOfRange;
-    if (!this.#isPending())
-      return `ERR database ${db} needs a newer release on all members: finish the upgrade`;
     return this.#hold(client);
   }
 
@@ -112,16 +110,11 @@ export class EngineSettings {
         ? this.#databases() === limits.databases
         : storedDatabases >= this.#databases();
     const hasRenames = (memberRenames.get(this.#parts.nodeId) ?? "") === this.#renames;
-    return !(hasDatabases && hasRenames) && !this.#reconciler.awaitsUpgrade;
+    return !(hasDatabases && hasRenames);
   }
 
   #written(): void {
-    const { clock, logger } = this.#parts;
-    if (this.#reconciler.awaitsUpgrade)
-      logger.error(
-        "until all members are upgraded, there are 16 databases, and scripts ignore rename-command",
-      );
-    clock.nextTurn(() => {
+    this.#parts.clock.nextTurn(() => {
       if (!this.#isPending()) this.#held.release();
     });
   }

@@ -3,7 +3,6 @@ import { test } from "node:test";
 import { makeServer } from "../../../test/support/server/make-server.ts";
 import { TurnClock } from "../../../test/support/server/turn-clock.ts";
 import { Engine } from "../../engine/engine.ts";
-import { introducedIn } from "../../engine/version.ts";
 import { silentLogger } from "../../platform/logger.ts";
 import type { Net } from "../../platform/net/net.ts";
 import { commandOf } from "../../protocol/commands/table.ts";
@@ -55,18 +54,6 @@ test("etcd requests wait until the cluster has selected its database, or fail wi
   const admitted = send("ETCD", "PUT", "");
   endProposal();
   assert.deepEqual([admitted, engine.etcdDatabase, proposals.length], [[HOLD, ADMIT], 15, 0]);
-});
-
-test("during a rolling upgrade, etcd requests are served, and the proposal is repeated afterwards", () => {
-  const { engine, etcdDatabase, proposals, send, endProposal } = startMember();
-  engine.version = introducedIn.applications;
-  const decisions = send("ETCD", "RANGE", "");
-  endProposal("ERR 'etcd|database' needs a newer release than n2 runs");
-  assert.deepEqual([decisions, proposals.length, etcdDatabase.conflict], [[HOLD, ADMIT], 0, undefined]);
-  engine.raiseVersion(introducedIn.storedSettings);
-  etcdDatabase.tick();
-  endProposal();
-  assert.equal(engine.etcdDatabase, 15);
 });
 
 test("the member whose flag reserves a database with keys logs their number", async () => {

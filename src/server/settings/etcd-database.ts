@@ -1,5 +1,4 @@
 import { etcdDatabaseRow } from "../../engine/state/stored-settings.ts";
-import { rulesAt } from "../../engine/version.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Logger } from "../../platform/logger.ts";
 import { ReplyError } from "../../protocol/reply.ts";
@@ -42,7 +41,7 @@ export class EtcdDatabase {
     this.#reconciler = new SettingReconciler(replica, {
       command: () => (this.#isStored ? undefined : ["ETCD", "DATABASE", configured, "INITIAL"]),
       onReply: (reply) => {
-        if (reply instanceof ReplyError) this.#onFailure(reply.message);
+        if (reply instanceof ReplyError) this.#notify(false, reply.message);
         else if (typeof reply === "number" && reply > 0) logger.error(adoptionWarning(configured, reply));
       },
     });
@@ -76,9 +75,7 @@ export class EtcdDatabase {
     const { conflict } = this;
     if (conflict !== undefined && conflict !== this.#loggedConflict) logger.error(conflict);
     this.#loggedConflict = conflict;
-    // During a rolling upgrade, the command is rejected until the last member has been replaced.
-    if (configured !== 0 && (this.isPending || replica.store.settings.isSupported))
-      this.#reconciler.reconcile();
+    if (configured !== 0) this.#reconciler.reconcile();
   }
 
   /** Must be called when the stored settings may have changed. It can run while a log entry is being applied. */
@@ -95,13 +92,6 @@ export class EtcdDatabase {
 
   get #isStored(): boolean {
     return this.#parts.replica.store.settings.get(etcdDatabaseRow) !== undefined;
-  }
-
-  #onFailure(error: string): void {
-    const { store, unavailability } = this.#parts.replica;
-    // Members of release 0.1.0 serve etcd clients from database 0, so this one must too.
-    const isUpgrading = rulesAt(store.version).history && !store.settings.isSupported;
-    this.#notify(isUpgrading && unavailability === undefined, error);
   }
 
   /** Notifies in the next event loop iteration, since listeners must not submit commands while an entry is applied. */

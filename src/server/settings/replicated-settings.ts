@@ -3,7 +3,6 @@ import { noEviction } from "../../engine/state/eviction/policy.ts";
 import { hasLegacySplit } from "../../engine/state/shard/shard-state.ts";
 import type { StoredSetting } from "../../engine/state/stored-settings.ts";
 import { encodingSizeKeys } from "../../engine/structures/encoding-sizes.ts";
-import { rulesAt } from "../../engine/version.ts";
 import type { Clock } from "../../platform/clock.ts";
 import { catchUp } from "../../replica/caller.ts";
 import { Invalid } from "../../settings/definition.ts";
@@ -19,10 +18,9 @@ import {
 import type { Evictor } from "../memory/evictor.ts";
 import { DefaultMaxmemory, type DefaultMaxmemoryParts } from "./default-maxmemory.ts";
 import type { EtcdDatabase } from "./etcd-database.ts";
-import { LegacyBridge, type LegacyBridgeParts, type SettingTexts } from "./legacy-bridge.ts";
-import { SettingsWriter } from "./settings-writer.ts";
+import { SettingsWriter, type SettingTexts } from "./settings-writer.ts";
 
-export interface ReplicatedSettingsParts extends Pick<LegacyBridgeParts, "relay">, DefaultMaxmemoryParts {
+export interface ReplicatedSettingsParts extends DefaultMaxmemoryParts {
   readonly evictor: Pick<Evictor, "leaderEvicts" | "isCatchingUp" | "wasWithinDefault" | "reconfigure">;
   readonly etcdDatabase: Pick<EtcdDatabase, "refresh">;
   readonly clock: Clock;
@@ -54,11 +52,6 @@ export const confirmationRows: ReadonlyMap<Setting, string> = new Map(
  * leader's own `maxmemory-policy` disagrees with the stored one.
  */
 const leaderEvictsRow = "leader-evicts";
-/**
- * How long after a rolling upgrade members wait for the leader to record that it evicts keys. After that,
- * they assume that it does not.
- */
-const upgradeGraceMs = 5_000;
 
 /**
  * Keeps the settings of scope `cluster` equal on all members by storing them in the log as name-value records
@@ -68,7 +61,6 @@ const upgradeGraceMs = 5_000;
 export class ReplicatedSettings {
   readonly #parts: ReplicatedSettingsParts;
   readonly #writer: SettingsWriter;
-  readonly #bridge: LegacyBridge;
   readonly defaultLimit: DefaultMaxmemory;
   /**
    * For each setting that CONFIG SET changed on this node only, the timestamp of the cluster-wide value that
@@ -77,21 +69,13 @@ export class ReplicatedSettings {
   readonly #replacedAtMs = new Map<Setting, number>();
   /** The last line that was logged about each setting. */
   readonly #logged = new Map<Setting, string>();
-  #upgradeGraceEndMs = Number.NEGATIVE_INFINITY;
   #isReadInFlight = false;
 
   constructor(parts: ReplicatedSettingsParts) {
-    const { replica, clock, relay } = parts;
+    const { replica, clock } = parts;
     this.#parts = parts;
     this.#writer = new SettingsWriter(replica, clock);
     this.defaultLimit = new DefaultMaxmemory(parts, this.#writer);
-    this.#bridge = new LegacyBridge({
-      relay,
-      clock,
-      isActive: () => !replica.store.settings.isSupported,
-      onValues: (values, changedAtMs) => this.#adopt(values, changedAtMs),
-      onLeaderEvicts: (evicts) => this.#setLeaderEvicts(evicts),
-    });
     replica.availability.onCaughtUp(() => this.#applyStored());
     replica.store.settings.onChange = () => {
       parts.etcdDatabase.refresh();
@@ -107,8 +91,7 @@ export class ReplicatedSettings {
   set(changes: SettingChanges, isCurrent: boolean): Promise<void> | undefined {
     const { settings: current, replica } = this.#parts;
     // While a change of the policy is uncommitted, the other members may still evict.
-    const wasEvicting =
-      this.#evicts || (replica.store.settings.isSupported && this.#writer.isPending(policy.name));
+    const wasEvicting = this.#evicts || this.#writer.isPending(policy.name);
     current.update(changes);
     if (!this.#isShared) return undefined;
     const named = clusterSettings.filter(({ key }) => key in changes);
@@ -136,10 +119,8 @@ export class ReplicatedSettings {
 
   /** Writes rows to the log. Rejects with KvorumError unless they are committed, and then retries in the background. */
   async store(rows: SettingTexts, changedAtMs: number = this.#timeAfter(Object.keys(rows))): Promise<void> {
-    const { replica, settings: current } = this.#parts;
-    const error = await this.#writer.write(rows, changedAtMs, current.writeTimeoutMs);
-    // A cluster with a member of release 0.1.0 cannot store settings, and relays them through `LegacyBridge`.
-    if (error === undefined || (error.code === "ERR" && !replica.store.settings.isSupported)) return;
+    const error = await this.#writer.write(rows, changedAtMs, this.#parts.settings.writeTimeoutMs);
+    if (error === undefined) return;
     throw new KvorumError(
       "UNKNOWN_OUTCOME",
       `the change is in effect on this node, but its commit failed (${error.code}): the node retries until it stops; repeat the command to confirm it`,
@@ -151,17 +132,13 @@ export class ReplicatedSettings {
    * periodically.
    */
   tick(): void {
-    const { replica, clock } = this.#parts;
+    const { replica } = this.#parts;
     if (replica.persistence === undefined || replica.availability.isCaughtUp) this.#storeEncodingSizes();
     if (replica.persistence === undefined) this.#writer.flush();
     if (replica.persistence === undefined && this.#isShared) this.#applyStored();
     if (replica.persistence === undefined || !replica.availability.hasData) return;
     if (!replica.availability.isCaughtUp && !this.#isReadInFlight) void this.#catchUp();
-    if (!replica.store.settings.isSupported) {
-      if (replica.store.revision > 0) this.#upgradeGraceEndMs = clock.monotonicMs() + upgradeGraceMs;
-      if (replica.leads) this.#sendLeaderEvicts();
-      return;
-    }
+    if (!replica.store.settings.isSupported) return;
     this.#applyStored();
     this.defaultLimit.refresh();
     if (replica.availability.isCaughtUp) this.defaultLimit.record();
@@ -206,27 +183,7 @@ export class ReplicatedSettings {
     if (hasLegacySplit(replica.store.shard))
       for (const [setting, row] of confirmationRows)
         if (named.includes(setting)) rows[row] = rows[setting.name]!;
-    if (!replica.store.settings.isSupported) {
-      this.#bridge.sendValues(rows);
-      if (shared.includes(policy)) this.#sendLeaderEvicts();
-    }
     return this.store(rows, changedAtMs);
-  }
-
-  /**
-   * Applies values received from a member of an older release. They stay pending, so that they are written to
-   * the log once the upgrade is complete.
-   */
-  #adopt(values: SettingTexts, changedAtMs: number): void {
-    const current = this.#parts.settings;
-    const changes = clusterSettings
-      .filter(({ name }) => name in values)
-      .map(({ name, key, type }) => [key, type.parse(values[name]!, "config")] as const);
-    if (changes.some(([, value]) => value instanceof Invalid)) return;
-    current.update(Object.fromEntries(changes));
-    this.#writer.defer(values, changedAtMs);
-    const lacksLimit = policy.name in values && !(limit.name in values);
-    if (lacksLimit && this.#evicts && this.#explicitLimit > 0) this.#replicate(cacheSettings).catch(() => {});
   }
 
   /**
@@ -234,7 +191,7 @@ export class ReplicatedSettings {
    * must not submit writes.
    */
   #applyStored(): void {
-    const { settings: current, replica, clock } = this.#parts;
+    const { settings: current, replica } = this.#parts;
     if (!replica.store.settings.isSupported) return;
     const changes: Record<string, unknown> = {};
     for (const setting of clusterSettings) {
@@ -251,11 +208,8 @@ export class ReplicatedSettings {
     }
     if (Object.keys(changes).length > 0) current.update(changes);
     if (replica.persistence === undefined) return;
-    const evicts = this.#storedLeaderEvicts;
-    if (!replica.availability.isCaughtUp) this.#setLeaderEvicts(undefined, true);
-    else if (evicts !== undefined || clock.monotonicMs() > this.#upgradeGraceEndMs)
-      this.#setLeaderEvicts(evicts ?? false);
-    else this.#setLeaderEvicts(this.#parts.evictor.leaderEvicts);
+    if (replica.availability.isCaughtUp) this.#setLeaderEvicts(this.#storedLeaderEvicts ?? false);
+    else this.#setLeaderEvicts(undefined, true);
   }
 
   /**
@@ -305,7 +259,6 @@ export class ReplicatedSettings {
    * reads these rows, so a member cannot have a value of its own.
    */
   #storeEncodingSizes(): void {
-    if (!rulesAt(this.#parts.replica.store.version).storedEncodingSizes) return;
     for (const setting of encodingSizes) {
       const [stored, configured] = [this.#settledRow(setting), this.#configuredText(setting)];
       const isNew =
@@ -350,12 +303,6 @@ export class ReplicatedSettings {
     )
       return;
     this.#writer.defer({ [leaderEvictsRow]: this.#evicts ? "yes" : "no" }, this.#timeAfter(names));
-  }
-
-  #sendLeaderEvicts(): void {
-    if (this.#evicts === this.#parts.evictor.leaderEvicts) return;
-    this.#setLeaderEvicts(this.#evicts);
-    this.#bridge.sendLeaderEvicts(this.#evicts);
   }
 
   #setLeaderEvicts(evicts: boolean | undefined, isCatchingUp = false): void {

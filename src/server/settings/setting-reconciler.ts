@@ -1,7 +1,6 @@
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import { Call, type CallArgument, encodeCall } from "../../replica/caller.ts";
 import type { Replica } from "../../replica/contract.ts";
-import { needsNewerRelease } from "../../replica/write/version-gate.ts";
 
 /** A value that this member wants in the replicated state. `Key` distinguishes several of one kind. */
 export interface WantedSetting<Key> {
@@ -18,16 +17,10 @@ export class SettingReconciler<Key = void> {
   readonly #replica: Replica;
   readonly #wanted: WantedSetting<Key>;
   readonly #inFlight = new Set<Key>();
-  #rejectingVersion: number | undefined;
 
   constructor(replica: Replica, wanted: WantedSetting<Key>) {
     this.#replica = replica;
     this.#wanted = wanted;
-  }
-
-  /** Whether the current engine version has rejected the command, so that a rolling upgrade must finish first. */
-  get awaitsUpgrade(): boolean {
-    return this.#rejectingVersion === this.#replica.store.version;
   }
 
   /** Submits the write if one is needed and none is in flight. Call it periodically, which also retries a failure. */
@@ -37,10 +30,8 @@ export class SettingReconciler<Key = void> {
     this.#inFlight.add(key);
     new Call(this.#replica, encodeCall(command), {}, (reply) => {
       this.#inFlight.delete(key);
-      if (reply instanceof ReplyError) {
-        this.errors.set(key, reply.message);
-        if (needsNewerRelease(reply.message)) this.#rejectingVersion = this.#replica.store.version;
-      } else this.errors.delete(key);
+      if (reply instanceof ReplyError) this.errors.set(key, reply.message);
+      else this.errors.delete(key);
       this.#wanted.onReply?.(reply, key);
     }).submit();
   }

@@ -4,7 +4,9 @@ import { poll } from "../../platform/retry.ts";
 import { ReplyError } from "../../protocol/reply.ts";
 import { call } from "../../replica/caller.ts";
 import type { Replica } from "../../replica/contract.ts";
-import type { SettingTexts } from "./legacy-bridge.ts";
+
+/** Values of cluster settings as text, by setting name. */
+export type SettingTexts = Readonly<Record<string, string>>;
 
 const retryMs = 1_000;
 const loadingPollMs = 20;
@@ -28,7 +30,7 @@ export class SettingsWriter {
     this.#clock = clock;
   }
 
-  /** Whether a write is likely to succeed now: all members support KVORUM SETTINGS, and there is a leader. */
+  /** Whether a write is likely to succeed now: the engine version has KVORUM SETTINGS, and there is a leader. */
   get #canWrite(): boolean {
     const { store, availability } = this.#replica;
     return store.settings.isSupported && availability.receivesChanges;

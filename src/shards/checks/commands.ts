@@ -57,8 +57,7 @@ export async function checkCommands(
     `The commands of the last ${seconds(Math.min(observedMs, limits.splitLookBackMs))} were checked`,
   ];
   const silent = members.filter((_, at) => replies[at] === undefined).map(({ id }) => id);
-  if (silent.length > 0)
-    notes.push(`Not checked, because they are down or run an older release: ${silent.join(", ")}`);
+  if (silent.length > 0) notes.push(`Not checked, because they are down: ${silent.join(", ")}`);
   return { problems, notes };
 }
 

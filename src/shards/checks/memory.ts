@@ -1,4 +1,3 @@
-import { kindOf } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import type { MachineMemory } from "../../peers/actions/machines.ts";
 import type { ShardMemory } from "../../peers/actions/operations.ts";
@@ -44,7 +43,7 @@ export async function checkSplitMemory(
   const problems = ids.toSorted().flatMap((id) => {
     const memory = machines.get(id)?.memory;
     if (memory === undefined) {
-      notes.push(`The memory of ${id} was not checked, because its supervisor runs an older release`);
+      notes.push(`The memory of ${id} was not checked, because its supervisor has not reported yet`);
       return [];
     }
     const present = shards.filter((info) => hasMember(info, id));
@@ -195,14 +194,9 @@ function measure(
 ): Promise<(ShardInfo & ShardMemory)[]> {
   return Promise.all(
     map.map(async (info) => {
-      const { shard, bytes } = info;
+      const { shard } = info;
       const fields = shard === cut?.parent.shard ? { cut: cut.first } : {};
-      const memory = await directory.ask(shard, "memory", fields).catch((error: unknown) => {
-        if (kindOf(error) !== "unknownAction") throw error;
-        // Release 0.2.0 does not have this action.
-        const movedBytes = "cut" in fields ? bytes / 2 : 0;
-        return { residentBytes: bytes, keptBytes: bytes - movedBytes, movedBytes };
-      });
+      const memory = await directory.ask(shard, "memory", fields);
       return { ...info, ...memory };
     }),
   );

@@ -1,7 +1,6 @@
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { hasHistory } from "../../engine/commands/shard/split.ts";
-import { rulesAt } from "../../engine/version.ts";
 import { evenFirstSlot, type ShardInfo } from "../../protocol/shard-map.ts";
 import { refusalOf, type SplitReport } from "../../protocol/split-report.ts";
 import type { Machines } from "../control/machines.ts";
@@ -68,7 +67,7 @@ export async function reportOn(
       ...split.replicas.map((machine) => replicaProblem(machine, split)),
     ],
     notes: [...reuses, ...commands.notes, ...memory.notes],
-    forcible: Number(isForcible(parts, obstacle)),
+    forcible: Number(isForcible(obstacle)),
   };
 }
 
@@ -87,7 +86,7 @@ export async function admitSplit(
 ): Promise<void> {
   if (isForced) {
     const obstacle = await obstacleOf(parts, split);
-    if (!isForcible(parts, obstacle)) throw refusalOf("split", [obstacle], false);
+    if (!isForcible(obstacle)) throw refusalOf("split", [obstacle], false);
     return;
   }
   const { problems, forcible } = await reportOn(parts, machines, split);
@@ -106,7 +105,6 @@ async function obstacleOf({ directory }: ShardParts, { parent }: Cut): Promise<s
 }
 
 /** Whether FORCE overrides an error of KVORUM SPLITTABLE. */
-export function isForcible({ server }: ShardParts, obstacle: string): boolean {
-  if (obstacle === "") return true;
-  return hasHistory.endsWith(obstacle) && rulesAt(server.replica.store.version).splitDiscardsHistory;
+export function isForcible(obstacle: string): boolean {
+  return hasHistory.endsWith(obstacle);
 }

@@ -1,6 +1,5 @@
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
-import { rulesAt } from "../../engine/version.ts";
 import type { RebalanceRequest } from "../../peers/actions/operations.ts";
 import type { ReplyOf, RequestOf } from "../../peers/actions/table.ts";
 import { poll } from "../../platform/retry.ts";
@@ -81,7 +80,6 @@ export class Controller {
           this.#beginSplit(state, token, () => cutOf(fields), { isForced: isForced === true }),
         ),
       );
-    // This is an action of its own, because release 0.2.0 would ignore a field of "start-split", and split.
     requests.onLeaderAction("preview-split", async (fields) => {
       this.#activate();
       await this.#checkCluster();
@@ -244,7 +242,7 @@ export class Controller {
     const isDue = wanted > directory.map.length && wanted !== state.declinedShards;
     const isServing = (): boolean =>
       directory.map.every(({ isReachable, leader }) => isReachable && leader !== "");
-    if (!isDue || !isServing() || !rulesAt(server.replica.store.version).shards) return false;
+    if (!isDue || !isServing()) return false;
     const { operation } = state;
     if (operation?.state === "done") this.#failureDelayMs = growthRetryMs;
     if (operation?.state === "failed" && this.#growthMs === 0) {
@@ -385,18 +383,9 @@ export class Controller {
 
   /** Refreshes the map. Throws KvorumError if the cluster cannot run an operation now. */
   async #checkCluster(): Promise<void> {
-    const { server, directory, network, own } = this.#parts;
+    const { server, directory } = this.#parts;
     if (server.replica.administration === undefined)
       throw new KvorumError("ERR", "the shards of --memory are fixed: restart with another --shards");
-    if (!rulesAt(server.replica.store.version).shards) {
-      const isOld = (id: string): boolean => id !== own.id && !rulesAt(network.engineVersionOf(id)).shards;
-      const old = own.info.members.map(({ id }) => id).filter(isOld);
-      if (old.length === 0) throw new KvorumError("BUSY", "the cluster is completing its upgrade; try again");
-      throw new KvorumError(
-        "ERR",
-        `${old.join(", ")} must be running this release of kvorum: upgrade one member at a time, then try again`,
-      );
-    }
     await directory.refresh();
     const down = directory.map.find(({ isReachable }) => !isReachable);
     if (down !== undefined)

@@ -1,6 +1,5 @@
 import { assert } from "../../base/assert.ts";
 import { KvorumError } from "../../base/errors.ts";
-import { rulesAt } from "../../engine/version.ts";
 import type { MoveProgress, MoveRequest } from "../../peers/actions/operations.ts";
 import { homeShard, type ShardMember } from "../../protocol/shard-map.ts";
 import type { Administration } from "../../replica/contract.ts";
@@ -22,7 +21,7 @@ export function addMemberActions(parts: ShardParts): void {
   requests.onLeaderAction("members", () => ({ members: own.info.members }));
   requests.onLeaderAction("tombstones", () => ({
     merged: own.state.ownership.merged,
-    isSupported: rulesAt(parts.server.replica.store.version).shardMerges,
+    isSupported: true,
   }));
   // The controller repeats a slow request. A second removal would be refused, and undo the departure of the first.
   let dismissal: Promise<MoveProgress> | undefined;

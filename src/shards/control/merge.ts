@@ -40,16 +40,6 @@ export function requestedPair(map: readonly ShardInfo[], shard: number | undefin
 
 /** Throws KvorumError if a shard could not store the tombstone, or the source has functions that would be lost. */
 export async function checkMerge({ directory }: ShardParts, { source }: Pair): Promise<void> {
-  for (const { shard } of directory.map) {
-    const reply = await directory.ask(shard, "tombstones").catch((error: KvorumError) => {
-      if (error.kind !== "unknownAction") throw error;
-    });
-    if (reply?.isSupported !== true)
-      throw new KvorumError(
-        "ERR",
-        `all members of shard ${shard} must be running this release of kvorum: finish the upgrade, then try again`,
-      );
-  }
   const { difference } = await directory.ask(source.shard, "reconcile");
   if (difference !== "")
     throw new KvorumError("ERR", `shard ${source.shard} cannot be merged: ${difference}`);

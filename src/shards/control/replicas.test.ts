@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { MachineReport } from "../../peers/actions/machines.ts";
 import { encodeMemberMetadata } from "../../peers/member-metadata.ts";
 import type { ShardInfo } from "../../protocol/shard-map.ts";
 import type { ShardParts } from "../parts.ts";
@@ -18,8 +19,7 @@ function missingWith(learners: string, state: object = {}): string {
   const about = encodeMemberMetadata({ peer: "a:1", client: "a:2", incarnation: "", wantsVote: true });
   const status = { configuration: { members: [{ id: "joiner", about }] } };
   const parts = { directory: { map }, server: { replica: { status } } } as unknown as ShardParts;
-  const get = (id: string) =>
-    ["n1", "m"].includes(id) ? { id, peer: "", shards: 1, members: [] } : undefined;
+  const get = (id: string) => (["n1", "m"].includes(id) ? ({ id } as MachineReport) : undefined);
   return partialReplicas(map, replicaMachines(parts, { get }, state as ControlState))
     .flatMap(({ missing }) => missing.map(({ id }) => id))
     .join(" ");

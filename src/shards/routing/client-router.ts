@@ -1,6 +1,5 @@
 import { assert } from "../../base/assert.ts";
 import { crossSlot, slotsMoving } from "../../engine/executor/slot-check.ts";
-import { rulesAt } from "../../engine/version.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { isSummedByClients, maySpread } from "../../protocol/commands/sharding.ts";
@@ -78,9 +77,6 @@ export class ClientRouter implements Routing {
 
   route(command: Command, args: Arguments): RoutingVerdict {
     const place = placement.locate(this.#connection.state, command, args);
-    // In release 0.2.0, SCRIPT in a transaction concerns only the shard that executes it.
-    if (place.isWideOnlyForScripts && this.#parts.server.clusterClients.isLegacyMode)
-      place.isShardWide = false;
     const verdict = this.#route(command, args, place);
     placement.clear();
     return verdict;
@@ -193,7 +189,6 @@ export class ClientRouter implements Routing {
     const { command, transaction } = place;
     if ((command.publishes ?? command.script ?? transaction) === undefined || this.#redirects(place))
       return false;
-    if (!rulesAt(this.#parts.server.replica.store.version).orderedScriptMessages) return false;
     this.#barrier ??= new MessageBarrier(this.#parts, this.#connection);
     return !this.#barrier.admits(place);
   }
@@ -341,7 +336,7 @@ export class ClientRouter implements Routing {
     const { isClusterAware, hasSlotMap, isClusterTool } = this.#connection.state;
     if (!isClusterAware || !isSummedByClients(command)) return true;
     const { clusterClients } = this.#parts.server;
-    if (clusterClients.isLegacyMode || (isClusterTool && command.name === "dbsize")) return false;
+    if (isClusterTool && command.name === "dbsize") return false;
     // Only if cluster clients share the client port is a request for the slot map taken as a sign of one.
     return !hasSlotMap || (clusterClients.address !== undefined && clusterClients.arePortsAdvertised);
   }
@@ -355,10 +350,8 @@ export class ClientRouter implements Routing {
   }
 
   /** Whether all shards must repeat a command of the transaction, such as SCRIPT LOAD. */
-  #repeats({ hasRepeats, transaction }: Placement): boolean {
-    if (!hasRepeats || this.#isRedirected) return false;
-    if (!this.#parts.server.clusterClients.isLegacyMode) return true;
-    return !this.#connection.state.isClusterAware && boundCommandOf(transaction!) === undefined;
+  #repeats({ hasRepeats }: Placement): boolean {
+    return hasRepeats && !this.#isRedirected;
   }
 
   /** Whether the client gets MOVED for the keys of other shards, instead of having its commands forwarded. */

@@ -1,6 +1,5 @@
 import { limits } from "../../base/limits.ts";
 import { copyBytes } from "../../base/words.ts";
-import { rulesAt } from "../../engine/version.ts";
 import { Arguments } from "../../protocol/arguments.ts";
 import { commandOf } from "../../protocol/commands/table.ts";
 import { readWholeCommand } from "../../protocol/whole-command.ts";
@@ -61,9 +60,7 @@ export class LinkNumbering implements ShardTask {
 
   /** LINK SESSION. A shard without a log needs none, because its data ends with its process. */
   open(link: Connection, args: Arguments): boolean {
-    const { status, store } = this.#parts.server.replica;
-    if (status !== undefined && rulesAt(store.version).linkSessions)
-      return this.#submit(link, ["OPEN", args.text(2)]);
+    if (this.#parts.server.replica.status !== undefined) return this.#submit(link, ["OPEN", args.text(2)]);
     link.out.integer(0);
     return true;
   }

@@ -56,7 +56,7 @@ export class ShardLink implements StreamHandler {
   isOpen = true;
   /** Whether the other end watches missing keys for a client. */
   hasWatches = false;
-  /** Undefined within the process, and for a member of release 0.2.0. */
+  /** Undefined within the process. */
   session: LinkSession | undefined;
   readonly #stream: Stream;
   readonly #clock: Clock;

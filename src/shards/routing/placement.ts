@@ -19,8 +19,6 @@ export class Placement {
   readonly watched: SlotSpan = new SlotSpan();
   /** Whether the command, or one in the transaction, concerns all keys or scripts of a shard. */
   isShardWide = false;
-  /** Whether `isShardWide` is due only to subcommands of SCRIPT in the transaction. */
-  isWideOnlyForScripts = false;
   /** Whether the transaction contains a command that all shards repeat after EXEC. */
   hasRepeats = false;
   /** Whether the command or transaction runs a script that may publish. `MessageBarrier` sets it. */
@@ -51,7 +49,6 @@ export class Placement {
     this.span.clear();
     this.watched.clear();
     this.isShardWide = false;
-    this.isWideOnlyForScripts = false;
     this.hasRepeats = false;
     this.scriptPublishes = false;
     this.transaction = undefined;
@@ -98,7 +95,6 @@ export class Placement {
         usesScriptCache = true;
       else this.#add(command, args, db);
     });
-    this.isWideOnlyForScripts = usesScriptCache && !this.isShardWide;
     this.isShardWide ||= usesScriptCache;
     for (const { db, key } of state.watched.all) this.watched.add(db === 0 ? keySlot(key) : homeSlot);
   }

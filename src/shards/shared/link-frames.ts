@@ -13,7 +13,7 @@ export const linkFrames = {
   /** Asks for a `pong`. The payload is the number of the shard that the gateway must belong to. */
   ping: 3,
   pong: 4,
-  /** Asks for a `receipt` once the shard has delivered the earlier messages. It is empty, so release 0.2.0 ignores it. */
+  /** Asks for a `receipt` once the shard has delivered the earlier messages. */
   receiptRequest: 5,
   receipt: 6,
 } as const;
@@ -43,7 +43,6 @@ export function readFrame(payload: Buffer, read: (fields: FieldReader) => Partia
 const ignored: RelayRecords = {
   begins() {},
   counts() {},
-  sets() {},
   publishes() {},
   marks() {},
   requestsReceipt() {},

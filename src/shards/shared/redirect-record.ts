@@ -25,8 +25,7 @@ export class RedirectRecord implements ShardTask {
     if (!own.state.isActive || !own.leads) return undefined;
     const stored = own.state.record(redirectRecord);
     const { redirect } = server.settings;
-    const hasLeftLegacyMode = hasLegacySplit(own.state) && !server.clusterClients.isLegacyMode;
-    const wanted = redirect === "moved" || hasLeftLegacyMode ? redirect : "";
+    const wanted = redirect === "moved" || hasLegacySplit(own.state) ? redirect : "";
     return stored === wanted ? undefined : ["KVORUM", "SHARD", "RECORD", redirectRecord, stored, wanted];
   }
 }

@@ -1,14 +1,7 @@
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Prng } from "../../../sim/prng.ts";
-import { engineVersionMax, introducedIn } from "../../../src/engine/version.ts";
-import {
-  fifthRelease,
-  oldRelease,
-  releases,
-  requireRelease,
-  sixthRelease,
-} from "../../support/old-release.ts";
+import { oldRelease, previous, type Release, requirePreviousRelease } from "../../support/old-release.ts";
 import { SpawnedNode } from "../../support/server/spawned-node.ts";
 import { TemporaryFolder } from "../../support/temporary-folder.ts";
 import { clientOf } from "../clients.ts";
@@ -16,21 +9,20 @@ import { JobWork } from "./job-work.ts";
 import { ConfigWork, ListWork, LockWork, OutboxWork, StreamWork } from "./other-work.ts";
 import { downtimeMs, type Work } from "./work.ts";
 
-/** The commit of a release, or undefined for the working tree. */
-type Side = string | undefined;
+/** The previous release, or undefined for the working tree. */
+type Side = Release | undefined;
 
-/** Declares a handover to and from each release that has job workers, for each of the seeds. */
+/** Declares a handover to and from the previous release for each of the seeds. */
 export function declareHandovers(seeds: readonly number[]): void {
-  const needsRelease = requireRelease(fifthRelease, "test/client has the tests of the current client");
-  for (const release of [fifthRelease, sixthRelease])
-    for (const seed of seeds) {
-      test(`${release} finishes the work of the working tree, seed ${seed}`, needsRelease, () =>
-        handOver(undefined, release, seed),
-      );
-      test(`the working tree finishes the work of ${release}, seed ${seed}`, needsRelease, () =>
-        handOver(release, undefined, seed),
-      );
-    }
+  const needsRelease = requirePreviousRelease("test/client has the tests of the current client");
+  for (const seed of seeds) {
+    test(`${previous.name} finishes the work of the working tree, seed ${seed}`, needsRelease, () =>
+      handOver(undefined, previous, seed),
+    );
+    test(`the working tree finishes the work of ${previous.name}, seed ${seed}`, needsRelease, () =>
+      handOver(previous, undefined, seed),
+    );
+  }
 }
 
 /**
@@ -40,8 +32,7 @@ export function declareHandovers(seeds: readonly number[]): void {
 async function handOver(from: Side, to: Side, seed: number): Promise<void> {
   using folder = new TemporaryFolder();
   const random = new Prng(seed);
-  const version = Math.min(engineVersionOf(from), engineVersionOf(to));
-  const jobs = new JobWork(random, version >= introducedIn.idempotentEntries);
+  const jobs = new JobWork(random);
   const others = [ListWork, StreamWork, LockWork, ConfigWork].map((Kind) => new Kind(random));
   const outbox = new OutboxWork();
   const works: readonly Work[] = [jobs, outbox, ...others];
@@ -53,7 +44,7 @@ async function handOver(from: Side, to: Side, seed: number): Promise<void> {
     }
   };
 
-  const hold = version < engineVersionOf(from) ? ["--engine-version-max", String(version)] : [];
+  const hold = to ? ["--engine-version-max", String(to.engineVersion)] : [];
   await using first = await start(from, 0, "--data", folder.path, ...hold);
   const writer = await clientOf(from, first.port);
   try {
@@ -77,10 +68,6 @@ async function handOver(from: Side, to: Side, seed: number): Promise<void> {
   await using finisher = await clientOf(to, second.port);
   for (const work of works) await work.finish(finisher);
   await observe(to, second);
-}
-
-function engineVersionOf(side: Side): number {
-  return releases.find(({ commit }) => commit === side)?.engineVersion ?? engineVersionMax;
 }
 
 /** Starts a standalone node whose wall clock is `aheadMs` ahead. */

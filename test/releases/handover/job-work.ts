@@ -26,15 +26,12 @@ type Outcome = "finish" | "fail" | "refuse" | "hang";
 /** Background jobs in two groups. Each finished job appends its ID to the list that is named after the group. */
 export class JobWork implements Work {
   readonly #random: Prng;
-  /** Whether the engine version of the first server allows `retry`. */
-  readonly #mayRetry: boolean;
   readonly #all: Progress[] = [];
   /** The violations that handlers have found. A worker would treat an exception as a failed attempt. */
   readonly #violations: string[] = [];
 
-  constructor(random: Prng, mayRetry: boolean) {
+  constructor(random: Prng) {
     this.#random = random;
-    this.#mayRetry = mayRetry;
   }
 
   async step(client: KvClient): Promise<void> {
@@ -48,9 +45,8 @@ export class JobWork implements Work {
       await this.#add(client, jobsPerWorkerMax + 1 + random.below(4), 0);
     }
     await this.#work(client, group);
-    if (!isOperable(client)) return;
     if (random.chance(0.5)) await this.#cancel(client);
-    if (this.#mayRetry && random.chance(0.3)) await this.#retry(client);
+    if (random.chance(0.3)) await this.#retry(client);
   }
 
   handOver(): void {
@@ -71,7 +67,6 @@ export class JobWork implements Work {
     );
     for (const group of groups) {
       assert.deepEqual((await client.list(group).range()).sort(), idsOf(this.#where("finished", group)));
-      if (!isOperable(client)) continue;
       const states = ["waiting", "delayed", "running", "dead"] as const;
       const counts = states.map((state) => [state, this.#where(state, group).length]);
       assert.deepEqual(await jobs.counts(group), Object.fromEntries(counts), group);
@@ -79,7 +74,7 @@ export class JobWork implements Work {
   }
 
   async finish(client: KvClient): Promise<void> {
-    if (isOperable(client)) for (let i = 0; i < 10; i++) await this.#cancel(client);
+    for (let i = 0; i < 10; i++) await this.#cancel(client);
     for (const job of this.#where("running")) job.state = "waiting";
     for (const group of groups) {
       const handler = (job: Job<unknown>): Promise<void> => this.#finish(this.#begin(job, group), job);
@@ -108,8 +103,7 @@ export class JobWork implements Work {
     const outcomes = Array.from({ length: random.below(jobsPerWorkerMax) }, () =>
       random.pick<Outcome>(["finish", "fail"]),
     );
-    // In 0.4.0, a refusal is an ordinary failure.
-    outcomes.push(random.pick<Outcome>(["finish", "finish", "hang", isOperable(client) ? "refuse" : "fail"]));
+    outcomes.push(random.pick<Outcome>(["finish", "finish", "hang", "refuse"]));
     const backoff = random.chance(0.5) ? [hourMs] : [];
     const stop = new AbortController();
     await new Promise<void>((resolve, reject) => {
@@ -163,11 +157,6 @@ export class JobWork implements Work {
     const job = this.#where("dead", letter.fields.group).find(({ id }) => id === letter.fields.job)!;
     Object.assign(job, { state: "waiting", attempts: 0 });
   }
-}
-
-/** Whether the client has `counts`, `cancel` and `retry`, which 0.5.0 has added. */
-function isOperable(client: KvClient): boolean {
-  return "counts" in client.jobs(queue);
 }
 
 function idsOf(jobs: readonly Progress[]): string[] {

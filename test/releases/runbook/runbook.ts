@@ -7,12 +7,12 @@ import { limits } from "../../../src/base/limits.ts";
 import type { KvClient } from "../../../src/client/index.ts";
 import type { Reply } from "../../../src/protocol/reply.ts";
 import { SmallFileSystem } from "../../support/disk/small-file-system.ts";
-import { type Release, requireRelease } from "../../support/old-release.ts";
+import { previous as release, requirePreviousRelease } from "../../support/old-release.ts";
 import { requireRight } from "../../support/programs.ts";
 import { RawClient } from "../../support/server/raw-client.ts";
 import { until, workloadTimeoutMs } from "../../support/until.ts";
 import { Deployment, type Status, smallMachine } from "./deployment.ts";
-import { loadVersion, testedRelease, type Version } from "./versions.ts";
+import { loadVersion, type Version } from "./versions.ts";
 import { Workload } from "./workload.ts";
 
 const mib = 2 ** 20;
@@ -36,18 +36,14 @@ export interface Runbook {
   fillVolume(): Promise<void>;
 }
 
-/** Defines a test that founds a cluster with an earlier release, and then calls `steps`. */
-export function runbookTest(
-  release: Release,
-  shards: number,
-  steps: (runbook: Runbook) => Promise<void>,
-): void {
-  const options = requireRelease(release.commit, "test/shards has the same operations with one release");
+/** Defines a test that founds a cluster with the previous release, and then calls `steps`. */
+export function runbookTest(shards: number, steps: (runbook: Runbook) => Promise<void>): void {
+  const options = requirePreviousRelease("test/shards has the same operations with one release");
   test(
-    `an uneven cluster of ${shards} shards follows the manual, beginning with ${release.commit}`,
+    `an uneven cluster of ${shards} shards follows the manual, beginning with ${release.name}`,
     options,
     async (t) => {
-      const [previous, current] = [await loadVersion(release), await loadVersion(testedRelease)];
+      const [previous, current] = [await loadVersion(release), await loadVersion()];
       using volume = SmallFileSystem.make(volumeMib);
       await using deployment = new Deployment(shards, current);
       await deployment.found(previous, volume?.path);

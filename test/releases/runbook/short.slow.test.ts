@@ -1,8 +1,7 @@
 import { slowMachine, smallMachine } from "./deployment.ts";
 import { runbookTest } from "./runbook.ts";
-import { previousReleases } from "./versions.ts";
 
-runbookTest(previousReleases.at(-1)!, 2, async (runbook) => {
+runbookTest(2, async (runbook) => {
   const { deployment, previous, current } = runbook;
   deployment.hold = previous.engineVersion;
   await runbook.step("a machine is upgraded with the hold", () => deployment.restart(smallMachine, current));

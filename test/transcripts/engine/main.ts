@@ -46,9 +46,9 @@ function record({ title, actions, isGenerated }: Scenario, version: number, buil
   return { title, lines: isGenerated ? lines.filter(([, result]) => result !== unsupported) : lines };
 }
 
-for (const [i, { commit, engineVersion: version }] of releases.entries()) {
-  if (version === releases[i - 1]?.engineVersion) continue;
-  const build = await loadBuild(commit);
+for (const release of releases) {
+  const version = release.engineVersion;
+  const build = await loadBuild(release);
   for (const name of transcriptFiles) {
     const recordings = scenariosByFile[name]
       .filter(({ versions }) =>

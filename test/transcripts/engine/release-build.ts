@@ -4,29 +4,33 @@ import { pathToFileURL } from "node:url";
 import type { Execution, Handler } from "../../../src/engine/executor/execution.ts";
 import type { Executor } from "../../../src/engine/executor/executor.ts";
 import { collectionFlag, rawFlag } from "../../../src/engine/storage/memory/record.ts";
-import { firstRelease, releaseFolder, secondRelease, thirdRelease } from "../../support/old-release.ts";
+import { type Release, releaseFolder } from "../../support/old-release.ts";
 import { type Build, currentBuild } from "./build.ts";
 
 /** Loads the engine of a release. */
-export async function loadBuild(commit: string): Promise<Build> {
-  if (commit === firstRelease) return loadFirstBuild();
-  if (commit === secondRelease) return loadSecondBuild();
+export async function loadBuild(release: Release): Promise<Build> {
+  if (release.engineVersion === 1) return loadFirstBuild(release);
+  if (release.engineVersion === 7) return loadSecondBuild(release);
   const paths = [
     "test/support/engine/harness",
     "src/engine/snapshot/state-hash",
     "src/replica/apply/applier",
-    ...(commit === thirdRelease ? [] : ["test/support/engine/snapshot-chunks"]),
+    ...(release.engineVersion === 8 ? [] : ["test/support/engine/snapshot-chunks"]),
   ];
-  return { ...(await load(commit, paths)), supports: currentBuild.supports, transact: currentBuild.transact };
+  return {
+    ...(await load(release, paths)),
+    supports: currentBuild.supports,
+    transact: currentBuild.transact,
+  };
 }
 
 /** The first release has one engine version and no work limit. */
-async function loadFirstBuild(): Promise<Build> {
+async function loadFirstBuild(release: Release): Promise<Build> {
   const paths = ["test/engine-harness", "src/replica/applier", "src/engine/commands/index"];
-  const modules = await load<{ engineHandlers: Record<string, Handler> }>(firstRelease, paths);
+  const modules = await load<{ engineHandlers: Record<string, Handler> }>(release, paths);
   return {
     ...modules,
-    stateHash: await loadEarlyStateHash(urlOf(firstRelease, "src/engine/state-hash")),
+    stateHash: await loadEarlyStateHash(urlOf(release, "src/engine/state-hash")),
     supports: (_, { fullName }) => fullName in modules.engineHandlers,
     transact: (client, commands) => ({
       replies: client.transaction(...commands),
@@ -36,8 +40,8 @@ async function loadFirstBuild(): Promise<Build> {
 }
 
 /** The second release shows the budget only to handlers, so each transaction ends with a PING whose handler reads it. */
-async function loadSecondBuild(): Promise<Build> {
-  const modules = await load<{ handlersById: Handler[] }>(secondRelease, [
+async function loadSecondBuild(release: Release): Promise<Build> {
+  const modules = await load<{ handlersById: Handler[] }>(release, [
     "test/engine-harness",
     "src/replica/apply/applier",
     "src/engine/commands/index",
@@ -48,7 +52,7 @@ async function loadSecondBuild(): Promise<Build> {
   };
   return {
     ...modules,
-    stateHash: await loadEarlyStateHash(urlOf(secondRelease, "src/engine/snapshot/state-hash")),
+    stateHash: await loadEarlyStateHash(urlOf(release, "src/engine/snapshot/state-hash")),
     supports: ({ engine }, command) => (engine as unknown as Executor).has(command),
     transact: (client, commands) => ({ replies: client.transaction(...commands, ["PING"]), stepsLeft }),
   };
@@ -63,11 +67,11 @@ async function loadEarlyStateHash(url: URL): Promise<Build["stateHash"]> {
   return (await import(`data:text/javascript,${encodeURIComponent(source)}`)).stateHash;
 }
 
-function urlOf(commit: string, path: string): URL {
-  return pathToFileURL(join(releaseFolder(commit), "dist", `${path}.js`));
+function urlOf(release: Release, path: string): URL {
+  return pathToFileURL(join(releaseFolder(release), "dist", `${path}.js`));
 }
 
 /** Returns the combined exports of some modules of a release. */
-async function load<Extra = unknown>(commit: string, paths: readonly string[]): Promise<Build & Extra> {
-  return Object.assign({}, ...(await Promise.all(paths.map((path) => import(urlOf(commit, path).href)))));
+async function load<Extra = unknown>(release: Release, paths: readonly string[]): Promise<Build & Extra> {
+  return Object.assign({}, ...(await Promise.all(paths.map((path) => import(urlOf(release, path).href)))));
 }

@@ -2,9 +2,7 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { releases } from "../../support/old-release.ts";
 
-export const releasedVersions: readonly number[] = [
-  ...new Set(releases.map(({ engineVersion }) => engineVersion)),
-];
+export const releasedVersions: readonly number[] = releases.map(({ engineVersion }) => engineVersion);
 
 export const transcriptFiles = ["costs", "rules", "commands", "libraries", "random", "blocked"] as const;
 export type TranscriptFile = (typeof transcriptFiles)[number];

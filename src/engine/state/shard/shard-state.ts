@@ -21,7 +21,7 @@ import { Usage, type UsageSource } from "./usage.ts";
 
 /**
  * The name of the record that is "moved" while the shard's leader has `redirect moved`. Otherwise, in a cluster that
- * release 0.2.0 has split, it is "forward" while the leader has `cluster-client-listen`.
+ * release 0.2.0 has split, it is "forward", which ends the rule `legacySplitScripts`.
  */
 export const redirectRecord = "redirect";
 /** The name of the record that is set if the slot map names the members' ports for Redis Cluster clients. */

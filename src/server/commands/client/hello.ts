@@ -1,10 +1,10 @@
 import { defaultUser } from "../../../engine/state/users/users.ts";
-import { redisVersionAt } from "../../../engine/version.ts";
+import { redisVersion } from "../../../engine/version.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import { isLedBySelf, redisTopologyOf } from "../../cluster/topology.ts";
 import type { ClientContext, LocalHandler, ServerContext } from "../../context.ts";
 import { writeTopology } from "../cluster/status.ts";
-import { modulesAt, writeModules } from "../info/modules.ts";
+import { modules, writeModules } from "../info/modules.ts";
 import { errorOf, syntaxError } from "../parsing.ts";
 import { nameProblem } from "./names.ts";
 
@@ -186,13 +186,10 @@ function slotsOf({ replica }: ClientContext["server"], state: ClientContext["sta
   return isSharded && state.hasClusterSemantics ? { slots: `${ownership.first}-${ownership.last}` } : {};
 }
 
-function writeHelloReply(
-  { out, state, server }: ClientContext,
-  description: Readonly<Record<string, string>>,
-): void {
+function writeHelloReply({ out, state }: ClientContext, description: Readonly<Record<string, string>>): void {
   const fields = Object.entries({
     server: "redis",
-    version: redisVersionAt(server.replica.store.version),
+    version: redisVersion,
     proto: out.protocol,
     id: state.id,
     ...description,
@@ -204,5 +201,5 @@ function writeHelloReply(
     else out.bulkText(value);
   }
   out.bulkText("modules");
-  writeModules(out, description.mode === "sentinel" ? [] : modulesAt(server.replica.store.version));
+  writeModules(out, description.mode === "sentinel" ? [] : modules);
 }

@@ -36,8 +36,7 @@ export function askOtherMembers<Result>(
       results.push(await request((action, fields) => askInTime(client.server, member, action, fields)));
     } catch (error) {
       const { message } = error as Error;
-      const reason = kindOf(error) === "unknownAction" ? "it runs an older release" : message;
-      if (kindOf(error) !== "connectionRefused") failures.push(`${member.id} (${reason})`);
+      if (kindOf(error) !== "connectionRefused") failures.push(`${member.id} (${message})`);
     }
   };
   const askAll = async (): Promise<void> => void (await Promise.all(members.map(askOne)));

@@ -1,7 +1,7 @@
-import { KvorumError, kindOf } from "../../../base/errors.ts";
+import { KvorumError } from "../../../base/errors.ts";
 import { limits } from "../../../base/limits.ts";
 import { nodeIdExpected, nodeIdPattern } from "../../../base/node-id.ts";
-import type { ActionName, OperationActionName, ReplyOf, RequestOf } from "../../../peers/actions/table.ts";
+import type { OperationActionName, RequestOf } from "../../../peers/actions/table.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import { slotCount } from "../../../protocol/key-slot.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
@@ -16,7 +16,7 @@ export const shardHandlers: Readonly<Record<string, LocalHandler>> = {
   "shard|list": (connection, args) => {
     if (args.count === 2) reply(connection, list);
     else if (args.count === 3 && args.is(2, "machines"))
-      reply(connection, async (shards) => (await ask(shards, "operation", {})).machines);
+      reply(connection, async (shards) => (await shards.ask(homeShard, "operation", {})).machines);
     else connection.out.error(syntaxError);
   },
   "shard|status": (connection) => reply(connection, (shards) => control(shards, "operation", {})),
@@ -58,12 +58,11 @@ function split(connection: ClientContext, args: Arguments): void {
   if (hasSlot && (count !== at + 2 || !args.is(at, "at"))) connection.out.error(syntaxError);
   else if (shard !== undefined && !(shard >= 0)) connection.out.error("ERR Invalid shard");
   else if (slot !== undefined && !(slot >= 0 && slot < slotCount)) connection.out.error("ERR Invalid slot");
-  else if (mode === "dryrun") reply(connection, (shards) => ask(shards, "preview-split", { shard, slot }));
+  else if (mode === "dryrun")
+    reply(connection, (shards) => shards.ask(homeShard, "preview-split", { shard, slot }));
   else {
     const fields = { token: tokenOf(connection), shard, slot, isForced: mode === "force" };
-    // Release 0.2.0 knows only "start-split", and would split without the checks.
-    const action = fields.isForced ? "start-split" : "start-checked-split";
-    reply(connection, (shards) => control(shards, action, fields));
+    reply(connection, (shards) => control(shards, "start-split", fields));
   }
 }
 
@@ -89,14 +88,12 @@ function rebalance(connection: ClientContext, args: Arguments): void {
     else break;
   const drained = Array.from({ length: Math.max(0, args.count - at - 1) }, (_, i) => args.text(at + 1 + i));
   const fields = { token: tokenOf(connection), drained, isForced, voters };
-  // Release 0.2.0 knows only "start-rebalance". It would ignore `voters`.
-  const action = voters === undefined ? "start-rebalance" : "start-full-rebalance";
   if (args.count > at && (drained.length === 0 || !args.is(at, "drain"))) connection.out.error(syntaxError);
   else if (voters !== undefined && !(voters >= 1 && voters <= limits.intendedVotersMax))
     connection.out.error(`ERR the number of voters must be from 1 to ${limits.intendedVotersMax}`);
   else if (!drained.every((id) => nodeIdPattern.test(id)))
     connection.out.error(`ERR the id of a machine is ${nodeIdExpected}`);
-  else reply(connection, (shards) => control(shards, action, fields));
+  else reply(connection, (shards) => control(shards, "start-rebalance", fields));
 }
 
 async function cancel(shards: ShardDirectory): Promise<Value> {
@@ -111,24 +108,7 @@ async function control<Name extends OperationActionName>(
   action: Name,
   fields: RequestOf<Name>,
 ): Promise<ShardOperation | undefined> {
-  return (await ask(shards, action, fields)).operation;
-}
-
-function ask<Name extends ActionName>(
-  shards: ShardDirectory,
-  action: Name,
-  fields: RequestOf<Name>,
-): Promise<ReplyOf<Name>> {
-  return shards.ask(homeShard, action, fields).catch((error: Error) => {
-    const kind = kindOf(error);
-    if (kind !== "unknownAction" && kind !== "unknownRequest") throw error;
-    const isForcible = action === "start-checked-split" && kind === "unknownAction";
-    const override = isForcible ? ", or split without the checks with kvorum shard split --force" : "";
-    throw new KvorumError(
-      "ERR",
-      `the leader runs an older release of kvorum: upgrade all members, then try again${override}`,
-    );
-  });
+  return (await shards.ask(homeShard, action, fields)).operation;
 }
 
 /** The number of requests of each server. Simulated runs share a process, and must not influence each other. */

@@ -105,7 +105,6 @@ function nodeFields({ server, state: client }: ClientContext, shards: readonly S
   // A maximum that this release cannot exceed has no effect, and is not reported.
   if (hold > 0 && hold < engineVersionMax) fields.push(["engine_version_max", hold]);
   if (server.settings.redirect === "moved") fields.push(["redirect", "moved"]);
-  if (server.clusterClients.isPortRecommended) fields.push(["needs_cluster_port", 1]);
   if (server.settings.shards > 0) fields.push(["notify", Number(client.followsTopology)]);
   if (client.port.isForClusterClients) fields.push(["plain_port", (server.settings.announce || server).port]);
   return fields;

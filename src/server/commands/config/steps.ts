@@ -1,6 +1,5 @@
 import { defaultUser } from "../../../engine/state/users/users.ts";
 import { encodingSizeKeys, encodingSizeSettings } from "../../../engine/structures/encoding-sizes.ts";
-import { rulesAt } from "../../../engine/version.ts";
 import { ReplyError } from "../../../protocol/reply.ts";
 import type { Persistence } from "../../../replica/contract.ts";
 import type { SettingChanges } from "../../../settings/settings.ts";
@@ -121,10 +120,14 @@ async function setScriptTime(client: ClientContext, ms: number): Promise<void> {
 }
 
 async function setEncodingSize(client: ClientContext, name: string, size: number): Promise<void> {
-  const { admission, replica } = client.server;
-  if (!rulesAt(replica.store.version).storedEncodingSizes)
-    throw new Error(setFailure(name, "it needs a newer release on all members: finish the upgrade"));
-  const reply = await admission.callerFor(client)(["kvorum", "settings", "always", 0, name, size]);
+  const reply = await client.server.admission.callerFor(client)([
+    "kvorum",
+    "settings",
+    "always",
+    0,
+    name,
+    size,
+  ]);
   if (reply instanceof ReplyError) throw new Error(reply.message);
 }
 

@@ -2,8 +2,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LiveServer } from "../../../../test/support/server/live-server.ts";
 import { RawClient } from "../../../../test/support/server/raw-client.ts";
-import { introducedIn } from "../../../engine/version.ts";
-import { modulesAt } from "./modules.ts";
 
 test("MODULE LIST, HELLO, INFO and COMMAND LIST report ReJSON, bf and search", async () => {
   await using node = await LiveServer.start();
@@ -27,13 +25,4 @@ test("MODULE LIST, HELLO, INFO and COMMAND LIST report ReJSON, bf and search", a
   assert.ok(names.includes("json.set"));
   assert.deepEqual(names, await filtered("PATTERN", "json.*"));
   assert.deepEqual(await filtered("MODULE", "search"), await filtered("PATTERN", "ft.*"));
-});
-
-test("a module is not reported during a rolling upgrade from a release without it", () => {
-  const { applications, shards, jsonDocuments, searchIndexes } = introducedIn;
-  const versions = [1, applications, shards, jsonDocuments, searchIndexes - 1, searchIndexes];
-  assert.deepEqual(
-    versions.map((version) => modulesAt(version).length),
-    [3, 0, 0, 1, 1, 3],
-  );
 });

@@ -1,5 +1,5 @@
 import { version } from "../../../base/version.ts";
-import { redisVersionAt } from "../../../engine/version.ts";
+import { redisVersion } from "../../../engine/version.ts";
 import { commands } from "../../../protocol/commands/table.ts";
 import { ownKeyspace } from "../../../replica/own-keys.ts";
 import { nodeName, redisTopologyOf } from "../../cluster/topology.ts";
@@ -12,7 +12,7 @@ import { memoryFields } from "./fields/memory.ts";
 import { persistenceFields } from "./fields/persistence.ts";
 import { replicationFields } from "./fields/replication.ts";
 import { statsFields } from "./fields/stats.ts";
-import { modulesAt } from "./modules.ts";
+import { modules } from "./modules.ts";
 
 /** A section of INFO. Its fields have Redis' names. One without a counterpart is left out, unless monitoring agents read it. */
 export interface Section {
@@ -49,7 +49,7 @@ function serverFields(server: ServerContext): Field[] {
   const pathOf = (path = ""): string => (server.access.early.lacksUsers ? "" : safeValue(path));
   const upSeconds = Math.floor((clock.monotonicMs() - stats.startedMs) / 1000);
   return [
-    ["redis_version", redisVersionAt(server.replica.store.version)],
+    ["redis_version", redisVersion],
     ["redis_git_sha1", "00000000"],
     ["redis_git_dirty", 0],
     ["redis_build_id", nodeName("build", version).slice(0, 16)],
@@ -102,7 +102,6 @@ function cpuFields({ parts }: ServerContext): Field[] {
 }
 
 function moduleFields({ replica: { store } }: ServerContext): Field[] {
-  const modules = modulesAt(store.version);
   const fields = modules.map(
     ({ name, version }): Field => [
       "module",

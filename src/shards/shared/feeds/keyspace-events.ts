@@ -12,13 +12,10 @@ export function keyspaceEventTasks(parts: ShardParts): ShardTask[] {
   const source: FeedSource = new FeedSource(parts, name, () =>
     notices.record(({ revision, db, key, event }) => source.add({ revision, db, key, label: event })),
   );
-  // Applications written for 0.2.0 subscribe at each shard, and would get duplicates.
-  const spansShards = (): boolean => !server.clusterClients.isLegacyMode;
   const readers = new FeedReaders(parts, {
     name,
-    isWanted: () => notices.needsAllShards && spansShards(),
+    isWanted: () => notices.needsAllShards,
     received(records, ageMs) {
-      if (!spansShards()) return;
       for (const { db, key, label } of records) notices.publishFromShard(db, key!, label, ageMs);
     },
   });
@@ -28,7 +25,7 @@ export function keyspaceEventTasks(parts: ShardParts): ShardTask[] {
     return db === 0 ? slot >= first && slot <= last : shard === homeShard;
   };
   notices.shards = {
-    feeds: { open: () => (spansShards() ? readers.open() : undefined) },
+    feeds: readers,
     owns,
     isFrozen: (db, key) => own.state.phase === "frozen" && db === 0 && !own.state.isStable(keySlot(key)),
   };

@@ -1,6 +1,5 @@
 import { KvorumError } from "../../../base/errors.ts";
 import type { Library } from "../../../engine/state/scripts/functions.ts";
-import { rulesAt } from "../../../engine/version.ts";
 import { sleep } from "../../../platform/clock.ts";
 import type { ShardParts } from "../../parts.ts";
 import { type Comparison, compare, hashOf, type Item, type SharedKind, type Side } from "./kind.ts";
@@ -20,9 +19,8 @@ export class FunctionsKind implements SharedKind {
     this.#parts = parts;
   }
 
-  get digest(): string | undefined {
-    const { functions, version } = this.#parts.server.replica.store;
-    if (!rulesAt(version).sharedLibraries) return undefined;
+  get digest(): string {
+    const { functions } = this.#parts.server.replica.store;
     return hashOf(functions.sorted.map((library) => this.#hashOf(library)));
   }
 

@@ -13,7 +13,7 @@ import type { Item, KindName, SharedKinds, Side } from "./kind.ts";
 interface Outcome {
   readonly error?: string;
   readonly reply?: string | number;
-  /** The items of any kind. Release 0.2.0 shared only users, and the names on the wire are still the same. */
+  /** The items of any kind, although the names on the wire mention only users. */
   readonly users?: readonly Item[];
 }
 

@@ -50,14 +50,10 @@ export class MemberBarrier {
       directory,
       server: { clock },
     } = this.#parts;
-    // Releases before 0.4.0 have only the action with which a split waits briefly for its learners.
-    const isBehind = directory
-      .askMember(member.peer, "apply-changes", { times })
-      .catch(() => directory.askMember(member.peer, "catch-up", {}))
-      .then(
-        (reply) => "isBehind" in reply && reply.isBehind,
-        () => false,
-      );
+    const isBehind = directory.askMember(member.peer, "apply-changes", { times }).then(
+      (reply) => reply.isBehind,
+      () => false,
+    );
     if (!(await this.#responds(member))) return false;
     return (await withTimeout(clock, endMs - clock.monotonicMs(), isBehind)) ?? true;
   }

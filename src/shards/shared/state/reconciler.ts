@@ -121,12 +121,10 @@ export class Reconciler implements SharedState, ShardTask {
     const setIn = (shard: number): Promise<unknown> =>
       retry(clock, options, () => directory.ask(shard, "set-script-time", { ms })).catch(
         ({ code }: KvorumError) => {
-          // A release before 0.4.0 lacks the action, and has one value for each shard.
-          if (code !== "ERR")
-            throw new KvorumError(
-              "UNDER_REPLICATED",
-              `shard ${shard} has not confirmed the change (${code}): repeat the command`,
-            );
+          throw new KvorumError(
+            "UNDER_REPLICATED",
+            `shard ${shard} has not confirmed the change (${code}): repeat the command`,
+          );
         },
       );
     await Promise.all(directory.map.map(({ shard }) => shard === own.number || setIn(shard)));
