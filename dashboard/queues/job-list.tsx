@@ -1,4 +1,5 @@
 import { useState } from "preact/hooks";
+import type { JobState } from "../../src/client/jobs/queue-scripts.ts";
 import { StreamId } from "../keys/elements.tsx";
 import { preview, shortLabel } from "../parts/bytes.ts";
 import { Pager } from "../parts/controls.tsx";
@@ -6,7 +7,7 @@ import { Failed } from "../parts/failed.tsx";
 import { duration, number } from "../parts/format.ts";
 import { useLoad } from "../parts/load.ts";
 import { type Column, Table } from "../parts/table.tsx";
-import { type JobCursor, type JobRow, type JobSelection, type JobState, readJobs } from "./job-pages.ts";
+import { type JobCursor, type JobRow, type JobSelection, readJobs } from "./job-pages.ts";
 
 const pollIntervalMs = 3_000;
 const pageRows = 20;

@@ -1,4 +1,5 @@
-import { queueFunctions, retrySource } from "../../src/client/jobs/queue-scripts.ts";
+import { letterIdsSource } from "../../src/client/jobs/listing-scripts.ts";
+import { retrySource } from "../../src/client/jobs/queue-scripts.ts";
 import { Job } from "../bulk/job.ts";
 import { type Argument, call, callAll, failureOf, isError } from "../cluster/ask.ts";
 import { cluster } from "../cluster/cluster.ts";
@@ -10,14 +11,6 @@ import { items, shown } from "../parts/text.ts";
 import { sibling } from "./queue-data.ts";
 
 export type LetterAction = "Retry" | "Delete";
-
-/** Returns the ID after which to continue, and the IDs of some dead letters in (ARGV[1], ARGV[2]], of the group ARGV[3] if it is given. */
-const idsSource = `${queueFunctions}
-local ids = {}
-local function visit(entry)
-  if not ARGV[3] or field(entry, 'group') == ARGV[3] then ids[#ids + 1] = entry[1] end
-end
-return { scan(KEYS[1], ARGV[1], ARGV[2], 1000, visit), ids }`;
 
 interface Letters {
   readonly db: number;
@@ -46,11 +39,13 @@ export class LetterSweep extends Job {
     const { db, queue, group, lastId } = this.letters;
     const dead = sibling(queue, "dead");
     const command = (id: string): Argument[] =>
-      this.action === "Retry" ? ["EVAL", retrySource, 2, wire(queue), dead, id] : ["XDEL", dead, id];
+      this.action === "Retry"
+        ? ["EVAL", retrySource, 2, wire(queue), dead, id, "REASON"]
+        : ["XDEL", dead, id];
     const filter = group === undefined ? [] : [wire(group)];
     for (let after = "0-0"; after !== ""; yield) {
       const [next, ids] = items(
-        await call(cluster.base, db, "EVAL_RO", idsSource, 1, dead, after, lastId, ...filter),
+        await call(cluster.base, db, "EVAL_RO", letterIdsSource, 1, dead, after, lastId, ...filter),
       );
       const [first, ...others] = items(ids).map(shown);
       // The first letter is sent alone, so that a missing permission fails one retry halfway and not a whole batch.
@@ -58,11 +53,9 @@ export class LetterSweep extends Job {
         yield;
         const replies = await callAll(cluster.base, db, batch.map(command));
         this.done += replies.filter((reply) => reply === 1).length;
-        for (const { error } of replies.filter(isError)) {
-          // Only the script's own errors concern a single letter.
-          const [, reason] = /^(?:ERR|NOGROUP) (the (?:dead letter|group) .*)/s.exec(error) ?? [];
-          if (reason === undefined) throw failureOf({ error });
-          this.refused.set(reason, 1 + (this.refused.get(reason) ?? 0));
+        for (const reason of replies.filter((reply) => typeof reply !== "number")) {
+          if (isError(reason)) throw failureOf(reason);
+          this.refused.set(shown(reason), 1 + (this.refused.get(shown(reason)) ?? 0));
         }
       }
       after = shown(next);

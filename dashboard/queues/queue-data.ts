@@ -1,10 +1,5 @@
-import {
-  type Census,
-  countJobs,
-  countSource,
-  queueFunctions,
-  retrySource,
-} from "../../src/client/jobs/queue-scripts.ts";
+import { inspectSource, letterPageSource } from "../../src/client/jobs/listing-scripts.ts";
+import { type Census, countJobs, countSource, retrySource } from "../../src/client/jobs/queue-scripts.ts";
 import { siblingSuffixOf } from "../../src/protocol/sibling-suffix.ts";
 import { type Argument, call, callAll, Failure, failureOf, isError } from "../cluster/ask.ts";
 import { cluster } from "../cluster/cluster.ts";
@@ -26,37 +21,6 @@ export interface DeadLetter {
   readonly id: string;
   readonly fields: Readonly<Partial<Record<string, Bytes>>>;
 }
-
-/**
- * Returns the length, the groups and the number of dead letters of a stream if it looks like a queue: its first entry
- * is a job, it has dead letters, or it has groups and no entries.
- */
-const inspectSource = `${queueFunctions}
-if redis.call('TYPE', KEYS[1]).ok ~= 'stream' then return end
-local first, names = redis.call('XRANGE', KEYS[1], '-', '+', 'COUNT', 1)[1], {}
-for i, group in ipairs(groupsOf(KEYS[1])) do names[i] = group.name end
-local isJob = first and field(first, 'payload') and #first[2] == (field(first, 'delay') and 4 or 2)
-if isJob or redis.call('EXISTS', KEYS[2]) == 1 or (not first and #names > 0) then
-  return { redis.call('XLEN', KEYS[1]), names, tonumber(redis.pcall('XLEN', KEYS[2])) or 0 }
-end`;
-
-/**
- * Returns up to ARGV[2] entries from the ID ARGV[1] down, with long values truncated, and the ID at which to continue. With
- * ARGV[3], it returns only those of that group, and may end the page early.
- */
-const pageSource = `${queueFunctions}
-local page, from, budget = {}, ARGV[1], 10000
-while true do
-  local entry = redis.call('XREVRANGE', KEYS[1], from, '-', 'COUNT', 1)[1]
-  if not entry then return { page } end
-  local isWanted = not ARGV[3] or field(entry, 'group') == ARGV[3]
-  if budget <= 0 or (isWanted and #page == tonumber(ARGV[2])) then return { page, entry[1] } end
-  if isWanted then
-    for i, text in ipairs(entry[2]) do entry[2][i] = string.sub(text, 1, 16384) end
-    page[#page + 1] = entry
-  end
-  from, budget = '(' .. entry[1], budget - costOf(entry)
-end`;
 
 /** Finds the queues of a database among about `keysMax` keys. */
 export async function findQueues(
@@ -113,7 +77,7 @@ export async function readDeadLetters(
   count: number,
 ): Promise<{ readonly rows: readonly DeadLetter[]; readonly next: string | undefined }> {
   const words = [sibling(queue, "dead"), from, count, ...(group === undefined ? [] : [wire(group)])];
-  const [page, next] = items(await call(cluster.base, db, "EVAL_RO", pageSource, 1, ...words));
+  const [page, next] = items(await call(cluster.base, db, "EVAL_RO", letterPageSource, 1, ...words));
   const rows = items(page)
     .map(items)
     .map(([id, texts]) => ({

@@ -1,4 +1,5 @@
 import { useState } from "preact/hooks";
+import type { JobState } from "../../src/client/jobs/queue-scripts.ts";
 import { type Bytes, encode, keyLabel, shortLabel } from "../parts/bytes.ts";
 import { Pager, Search } from "../parts/controls.tsx";
 import { DatabaseSelect } from "../parts/database-select.tsx";
@@ -11,7 +12,6 @@ import { type Column, Table } from "../parts/table.tsx";
 import { Wrapped } from "../parts/wrapped.tsx";
 import { DeadLetters } from "./dead-letters.tsx";
 import { JobList } from "./job-list.tsx";
-import type { JobState } from "./job-pages.ts";
 import { findQueues, type GroupRow, isQueue, readGroups } from "./queue-data.ts";
 
 const pollIntervalMs = 3_000;

@@ -100,6 +100,9 @@ const uses: Readonly<Record<string, readonly [needs: string, use: Use]>> = {
       await Promise.race([worker, until(() => app.has("q").catch(() => true))]);
       const jobs = app.jobs("q");
       assert.ok(await jobs.cancel(await jobs.add("later", { delay: 60_000 })));
+      const id = await jobs.add("later", { delay: 60_000 });
+      const cancel = (keys: Pick<Namespace, "jobs">): Promise<boolean> => keys.jobs("q").cancel(id);
+      assert.deepEqual(await app.transaction().add(cancel).add(cancel).commit(), [true, false]);
       await jobs.add("now");
       await until(() => app.has("q:done"));
       assert.equal((await jobs.counts("g")).dead, 0);

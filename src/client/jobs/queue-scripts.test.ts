@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { newestClient } from "../../../test/support/engine/harness.ts";
 import { bundleScore } from "./bundles.ts";
+import { jobsSource, ownersSource } from "./listing-scripts.ts";
 import { cancelSource, countJobs, countSource, retrySource } from "./queue-scripts.ts";
 
 /** The groups "g" and "other" of a queue, one second after the time of its IDs. In a command, `#N` is such an ID. */
@@ -58,6 +59,22 @@ test("each job is counted in its state, with the time for which the oldest has b
   ] as const)
     assert.equal(await new Queue(...lines).count(), expected, lines.join());
   await assert.rejects(new Queue("SET q 1").count());
+});
+
+test("each job is listed in its state, with its attempts and due time", () => {
+  const queue = new Queue(
+    ...[...held(1, "worker", 0, 2, 30), ...held(2, "kvorum:returned", 0, 1, 40)],
+    ...[...held(3, delayed, 0, 1), "ZADD schedule @1005 #3", ...held(4, delayed, 900, 1, 500), dueBundle],
+    "XADD q #5 delay 1007 payload 1",
+  );
+  const list = (state: string): string[] =>
+    [...queue.run(`1 q g ${state}`, "EVAL", ownersSource).split(","), ""]
+      .map((owner) => queue.run(`2 q schedule g ${state} ${owner} 0-0`, "EVAL", jobsSource).slice(1))
+      .filter(Boolean)
+      .sort();
+  assert.deepEqual(list("running"), ["#1,2,-30,1"]);
+  assert.deepEqual(list("waiting"), ["#2,1,-40,1", "#4,0,-100,1"]);
+  assert.deepEqual(list("delayed"), ["#3,1,5,1", "#5,0,7,1"]);
 });
 
 test("one call counts jobs or dead letters of about 4 MB, and the next one continues", async () => {

@@ -51,6 +51,31 @@ local function scan(stream, after, last, budget, visit)
   return after
 end`;
 
+/** The states of a job that its group has not finished. */
+export type JobState = "waiting" | "delayed" | "running";
+
+/**
+ * Adds `stateOf`, the definition of a job's state in a group, to `queueFunctions`. It takes the job's entry, its row of
+ * XPENDING, and its score in the schedule, as far as they exist. It returns the `JobState`, the time at which the job is due
+ * or its claim was last renewed, and the attempts that have begun. A deleted job that is not in the schedule has no state.
+ */
+export const stateFunctions: string = `${queueFunctions}
+local function isWorker(owner) return string.sub(owner, 1, 7) ~= 'kvorum:' end
+local function stateOf(entry, pending, score)
+  local due, attempts = entry and dueTimeOf(entry), pending and pending[4] or 0
+  if not pending then due = due or math.min(timeOf(entry[1]), now)
+  else
+    local owner, assignedAt = pending[2], now - pending[3]
+    if isWorker(owner) then return 'running', assignedAt, attempts end
+    if owner ~= 'kvorum:delayed' then due = assignedAt
+    elseif score then due = tonumber(score)
+    -- A job in a bundle has a delivery, but was assigned before it was due.
+    elseif due and assignedAt < due then attempts = 0 end
+  end
+  return due and (due > now and 'delayed' or 'waiting'), due, attempts
+end
+local function hasDueBundle(schedule) return redis.call('ZCOUNT', schedule, ${bundleScore}, ${bundleScore} + now) > 0 end`;
+
 /**
  * Counts a part of a group's jobs. The keys are the stream, the group's schedule and the dead-letter stream. The
  * arguments are the group, and after the first call the three cursors that the previous one has returned.
@@ -58,35 +83,35 @@ end`;
  * The schedule tells how many delayed jobs are due, unless some of them are in a bundle (bundles.ts). `scanDelayed` then
  * examines each one, before the cursor of the new jobs leaves the last ID that the group has received.
  */
-export const countSource: string = `${queueFunctions}
+export const countSource: string = `${stateFunctions}
 local stream, schedule, deadLetters = KEYS[1], KEYS[2], KEYS[3]
 local group, newCursor, deadCursor, delayedCursor = ARGV[1], ARGV[2] or '0-0', ARGV[3] or '0-0', ARGV[4] or ''
-local waiting, delayed, running, dead, waitingSince = 0, 0, 0, 0, now
-local function addWaiting(count, since) waiting, waitingSince = waiting + count, math.min(waitingSince, since) end
-local function addJob(due) if due > now then delayed = delayed + 1 else addWaiting(1, due) end end
+local counts, dead, waitingSince = { waiting = 0, delayed = 0, running = 0 }, 0, now
+local function add(count, state, due)
+  if state then counts[state] = counts[state] + count end
+  if state == 'waiting' then waitingSince = math.min(waitingSince, due) end
+end
 local function countDelayed(count)
   local due = math.min(redis.call('ZCOUNT', schedule, '-inf', now), count)
-  delayed = count - due
-  if due > 0 then addWaiting(due, tonumber(redis.call('ZRANGE', schedule, 0, 0, 'WITHSCORES')[2])) end
+  add(count - due, 'delayed')
+  if due > 0 then add(due, 'waiting', tonumber(redis.call('ZRANGE', schedule, 0, 0, 'WITHSCORES')[2])) end
 end
 local function scanDelayed(after)
   local budget = 1000
   for _, pending in ipairs(redis.call('XPENDING', stream, group, '(' .. after, newCursor, budget, 'kvorum:delayed')) do
     local score = redis.call('ZSCORE', schedule, pending[1])
     local entry = not score and entryOf(stream, pending[1])
-    local due = score or entry and dueTimeOf(entry)
-    if due then addJob(tonumber(due)) end
+    add(1, stateOf(entry, pending, score))
     budget = budget - (entry and costOf(entry) or 1)
     if budget <= 0 then return pending[1] end
   end
   return ''
 end
 local function countPending(owner, count)
-  if owner == 'kvorum:delayed' then
-    if redis.call('ZCOUNT', schedule, ${bundleScore}, ${bundleScore} + now) > 0 then delayedCursor = '0-0' else countDelayed(count) end
-  elseif string.sub(owner, 1, 7) == 'kvorum:' then
-    addWaiting(count, now - redis.call('XPENDING', stream, group, '-', '+', 1, owner)[1][3])
-  else running = running + count end
+  if isWorker(owner) then add(count, 'running')
+  elseif owner ~= 'kvorum:delayed' then add(count, stateOf(nil, redis.call('XPENDING', stream, group, '-', '+', 1, owner)[1]))
+  elseif hasDueBundle(schedule) then delayedCursor = '0-0'
+  else countDelayed(count) end
 end
 for _, each in ipairs(ARGV[2] and {} or groupsOf(stream)) do
   if each.name == group then
@@ -95,16 +120,11 @@ for _, each in ipairs(ARGV[2] and {} or groupsOf(stream)) do
   end
 end
 if delayedCursor ~= '' then delayedCursor = scanDelayed(delayedCursor) end
-if delayedCursor == '' then
-  newCursor = scan(stream, newCursor, '+', 1000, function(entry)
-    local due = dueTimeOf(entry)
-    if due then addJob(due) else addWaiting(1, timeOf(entry[1])) end
-  end)
-end
+if delayedCursor == '' then newCursor = scan(stream, newCursor, '+', 1000, function(entry) add(1, stateOf(entry)) end) end
 deadCursor = scan(deadLetters, deadCursor, '+', 1000, function(entry)
   if field(entry, 'group') == group then dead = dead + 1 end
 end)
-return { waiting, delayed, running, dead, now - waitingSince, newCursor, deadCursor, delayedCursor }`;
+return { counts.waiting, counts.delayed, counts.running, dead, now - waitingSince, newCursor, deadCursor, delayedCursor }`;
 
 /** The jobs of one consumer group, by state. */
 export interface JobCounts {
@@ -149,25 +169,20 @@ export async function countJobs(
 
 /**
  * Deletes the job ARGV[1] if no group has started it, and returns 1 if it has. The keys are the stream and the
- * dead-letter stream, whose name shows how those of the schedules end. For the rare key whose schedules are named
- * otherwise, workers remove the ID when it is due.
+ * dead-letter stream. Only the script knows the groups, so it derives the names of their schedules from that of the
+ * dead-letter stream. If the queue's name has stray braces, that can fail, and workers remove the ID when it is due.
  */
-export const cancelSource: string = `${queueFunctions}
+export const cancelSource: string = `${stateFunctions}
 local stream, id = KEYS[1], ARGV[1]
 local entry = entryOf(stream, id)
 if not entry then return 0 end
-local groups, due = groupsOf(stream), dueTimeOf(entry) or 0
-local function hasStarted(group)
-  local pending = redis.call('XPENDING', stream, group.name, id, id, 1)[1]
-  if not pending then return not isAfter(id, group.lastId) end
-  local owner, assignedAt, deliveries = pending[2], now - pending[3], pending[4]
-  -- A job in a bundle has a delivery, but was assigned before it was due.
-  if owner == 'kvorum:delayed' and assignedAt < due then return false end
-  return deliveries > 0 or owner == 'kvorum:refused'
-end
+local groups = groupsOf(stream)
 -- A worker may hold a job that is not due, but only to move it to the schedule.
-for _, group in ipairs(due <= now and groups or {}) do
-  if hasStarted(group) then return 0 end
+for _, group in ipairs(stateOf(entry) == 'waiting' and groups or {}) do
+  local pending = redis.call('XPENDING', stream, group.name, id, id, 1)[1]
+  local _, _, attempts = stateOf(entry, pending)
+  local isFinished = not pending and not isAfter(id, group.lastId)
+  if isFinished or attempts > 0 or (pending and pending[2] == 'kvorum:refused') then return 0 end
 end
 redis.call('XDELEX', stream, 'DELREF', 'IDS', 1, id)
 for _, group in ipairs(groups) do
@@ -183,24 +198,27 @@ export const invalidPayload = "the entry has no payload field with valid JSON; a
  * Returns the job of the dead letter ARGV[1] to its group, and returns 1 if there is such a letter. The keys are the
  * stream and the dead-letter stream. The job gets its original ID, which the other groups have already passed, so no
  * worker needs to know about retries. It only moves data, so it works in a full store.
+ *
+ * If the letter cannot be retried, the reason is an error, or a string if ARGV[2] is given.
  */
 export const retrySource: string = `#!lua flags=allow-oom${queueFunctions}
 local stream, deadLetters = KEYS[1], KEYS[2]
+local function refuse(code, reason) return ARGV[2] and reason or redis.error_reply(code .. ' ' .. reason) end
 local letter = entryOf(deadLetters, ARGV[1])
 if not letter then return 0 end
 local id, name, groups = field(letter, 'job'), field(letter, 'group'), groupsOf(stream)
 if not id or field(letter, 'error') == '${invalidPayload}' then
-  return redis.error_reply('ERR the dead letter has no valid payload: delete it, and add the job again')
+  return refuse('ERR', 'the dead letter has no valid payload: delete it, and add the job again')
 end
 local own
 for _, group in ipairs(groups) do if group.name == name then own = group end end
-if not own then return redis.error_reply('NOGROUP the group of the dead letter no longer exists: start one of its workers') end
+if not own then return refuse('NOGROUP', 'the group of the dead letter no longer exists: start one of its workers') end
 -- A group that was created after the job had left the stream may not have passed its ID, and must skip it.
 local newer = {}
 for _, group in ipairs(entryOf(stream, id) and {} or groups) do
   if group ~= own and isAfter(id, group.lastId) then
     if redis.call('XRANGE', stream, '(' .. group.lastId, id, 'COUNT', 1)[1] then
-      return redis.error_reply('ERR the group "' .. group.name .. '" would receive the job too: start its workers, or destroy it')
+      return refuse('ERR', 'the group "' .. group.name .. '" would receive the job too: start its workers, or destroy it')
     end
     newer[#newer + 1] = group.name
   end
