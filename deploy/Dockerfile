@@ -2,8 +2,10 @@
 FROM node:24-alpine AS build
 WORKDIR /source
 COPY . .
+# The tarball omits the V8 code cache, which fits only the Node.js that has built it. Both stages have that Node.js.
 RUN npm ci --no-audit --no-fund && mkdir /package && npm pack --ignore-scripts --pack-destination /package \
-  && mkdir /app && npm install --prefix /app --omit=dev --no-audit --no-fund /package/*.tgz
+  && mkdir /app && npm install --prefix /app --omit=dev --no-audit --no-fund /package/*.tgz \
+  && cp dist/cli/*.cache /app/node_modules/kvorum/dist/cli
 
 FROM node:24-alpine
 COPY --from=build /app /app

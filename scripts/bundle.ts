@@ -11,6 +11,8 @@ import { linkChunks } from "./link-chunks.ts";
  * Bundles the hundreds of modules of the `kvorum` program into one script in dist/cli, and compiles it to V8
  * bytecode. Loading and compiling modules would otherwise take most of a node's startup time. Modules behind
  * `import()` are still evaluated on first use. Packages are not bundled.
+ *
+ * The bytecode fits only the Node.js that has built it, so the npm package omits it. deploy/Dockerfile copies it.
  */
 const folder = join(output, "cli");
 

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { PackageProject } from "./support/package-project.ts";
@@ -30,6 +30,14 @@ before(async () => {
   project.write("rest.spec.ts", /^```ts\n(.*?)^```/ms.exec(restGuide)![1]!);
 });
 after(() => project[Symbol.dispose]());
+
+test("the tarball has no V8 code cache, and its program runs without one", async () => {
+  const installed = join(project.path, "node_modules/kvorum");
+  const names = readdirSync(join(installed, "dist/cli")).map((name) => name.replace(/-[\da-f]{8}/, ""));
+  assert.deepEqual(names.sort(), ["kvorum.js", "liveness-worker.js", "main.js"]);
+  const output = await project.run(process.execPath, [join(installed, "bin/kvorum.js"), "--version"]);
+  assert.match(output, /^\d+\.\d+\.\d+\n$/);
+});
 
 test("every code block of the guide is a file that is executed here", () => {
   assert.deepEqual([...blocks.keys()].sort(), [...forNode, ...forVitest].sort());

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { chmodSync, statSync } from "node:fs";
+import { chmodSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { parseAllDocuments } from "yaml";
@@ -76,6 +76,10 @@ describe("the image, as an ordinary user on a read-only root", needs, () => {
     image = await buildImage(folder.path);
   });
   after(() => folder[Symbol.dispose]());
+
+  test("it has the V8 code cache that the tarball omits", () => {
+    assert.match(readdirSync(join(image.root, "app/node_modules/kvorum/dist/cli")).join(), /\.cache\b/);
+  });
 
   test(
     "the chart's defaults form a cluster that can import a Redis, and stop on SIGTERM",
