@@ -2,6 +2,7 @@ import { KvorumError } from "../base/errors.ts";
 import { withFile } from "../log/file-helpers.ts";
 import { frameHeadBytes } from "../log/snapshots/snapshot-frame.ts";
 import type { FileSource } from "../platform/disk/disk.ts";
+import { isGzip } from "../platform/disk/plain-file.ts";
 
 /** Identifies a file by its first bytes. A backup's first frame has a JSON object as its payload. */
 export function formatOf(
@@ -15,7 +16,7 @@ export function formatOf(
     if (text.endsWith('\x01\0\0\0{"')) return "backup";
     if (/^(?:REDIS|VALKEY)\d/.test(text)) return "rdb";
     if (text.startsWith("\xed\xda\x0c\xed", 16)) return "etcd";
-    return text.startsWith("\x1f\x8b\x08") ? "gzip" : undefined;
+    return isGzip(head) ? "gzip" : undefined;
   });
 }
 

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { NarrowCommand } from "./help.ts";
-import { normalizeArguments } from "./normalize-arguments.ts";
 
 function helpWith(text: string): string {
   let output = "";
@@ -22,11 +21,4 @@ test("a long example is continued with backslashes, and keeps each option beside
 
 test("a long paragraph is wrapped without backslashes", () => {
   assert.doesNotMatch(helpWith("word ".repeat(40)), /.{81}|\\/);
-});
-
-test("help is an ordinary argument of a command without subcommands", () => {
-  const program = new NarrowCommand("kvorum");
-  program.command("get <key>");
-  assert.deepEqual(normalizeArguments(program, ["get", "help"]), ["get", "help"]);
-  assert.deepEqual(normalizeArguments(program, ["help", "get"]), ["get", "--help"]);
 });

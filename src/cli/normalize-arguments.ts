@@ -21,8 +21,6 @@ export function normalizeArguments(program: Command, args: readonly string[]): s
   let operands = 0;
   for (let at = 0; at < words.length && words[at] !== "--"; at++) {
     const word = words[at]!;
-    if (word === "help" && operands === 0 && command.commands.length > 0 && !takesValue(command, "--config"))
-      return [...words.slice(0, at), ...helpArguments(command, words.slice(at + 1))];
     const child = operands === 0 ? childNamed(command, word) : undefined;
     if (child !== undefined) {
       command = child;
@@ -35,15 +33,6 @@ export function normalizeArguments(program: Command, args: readonly string[]): s
       return words.toSpliced(at, 0, "--");
   }
   return words;
-}
-
-/** Rewrites the words after `help`, such as `member add`, to `member add --help`. An unknown name is returned alone, so that it is reported. */
-function helpArguments(parent: Command, words: readonly string[]): string[] {
-  const [topic = "help", subtopic = ""] = words.filter((word) => !isOption(word));
-  if (topic === "help") return ["--help"];
-  const command = childNamed(parent, topic);
-  if (command === undefined) return [topic];
-  return childNamed(command, subtopic) === undefined ? [topic, "--help"] : [topic, subtopic, "--help"];
 }
 
 /** Inserts `--config` if the word at `at` is not a flag. Throws `UsageError` if a flag names a file too. */

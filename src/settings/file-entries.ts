@@ -47,8 +47,7 @@ export function significantLines({ path, text }: ConfigFile): { line: string; so
   return text
     .split(/\r\n?|\n/)
     .map((line, i) => ({
-      // Files that were concatenated can have a byte order mark in any line.
-      line: line.replace(/^[\s\ufeff]+/, "").replace(/(?<![ \t])[ \t]+$/, ""),
+      line: line.trimStart().replace(/(?<![ \t])[ \t]+$/, ""),
       source: `${path}:${i + 1}`,
     }))
     .filter(({ line }) => line !== "" && !line.startsWith("#"));

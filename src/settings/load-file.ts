@@ -10,7 +10,7 @@ import { isRedisConf, readRedisConf } from "./foreign/redis-conf.ts";
  */
 export async function loadConfigFile(written: string): Promise<FileReading> {
   const path = expandPath(written);
-  const text = systemFiles.readCommentedText(path, limits.configBytesMax);
+  const text = systemFiles.readSavedText(path, limits.configBytesMax);
   if (isRedisConf(text)) return { ...readRedisConf({ path, text }), path: resolve(path) };
   // Imported only here, because loading the YAML parser adds a sixth to the startup time of a node.
   const { readConfigFile } = await import("./config-file.ts");

@@ -48,7 +48,7 @@ test("a command comes from the path, the body and the query, or from a JSON arra
   assert.equal(await send("/SET/a%2Fb%ff?EX=100&nx", Buffer.of(0, 255, 13, 10)), '200 {"result":"OK"}');
   assert.equal(await send("/get/a%2Fb%FF", undefined, resp2), "200 $4\r\n\0\xff\r\n\r\n");
   assert.match(await send("/ttl/a%2Fb%FF"), /^200 {"result":(?:100|[1-9]\d)}$/);
-  assert.equal(await send("/", '\ufeff["MSET","t",true,"f",1.5]', { method: "PUT" }), '200 {"result":"OK"}');
+  assert.equal(await send("/", '["MSET","t",true,"f",1.5]', { method: "PUT" }), '200 {"result":"OK"}');
   assert.equal(await send("/mget/t/f/none"), '200 {"result":["true","1.5",null]}');
   assert.equal(await send("/", ["ECHO", "😀".slice(0, 1)]), '200 {"result":"\xef\xbf\xbd"}');
   assert.equal(await send("/get/t", undefined, { method: "HEAD" }), "200 ");
@@ -132,6 +132,7 @@ test("bad input gets its cause, and executes nothing", async () => {
     [/^400 .*no command/, "/"],
     [/^400 .*not valid JSON/, "/", '["INCR","never"'],
     [/^400 .*not valid JSON/, "/", "[".repeat(100_000)],
+    [/^400 .*remove the byte order mark/, "/", `\ufeff${JSON.stringify(incr)}`],
     [/^400 .*UTF-16/, "/", Buffer.from(JSON.stringify(incr), "utf16le")],
     [/^400 .*percent-encoding/, "/incr/never%"],
     [/^400 .*array of commands/, "/pipeline", []],

@@ -179,10 +179,3 @@ test("maxmemory limits only the data if it comes from Redis' configuration", asy
     50_000_000,
   );
 });
-
-test("a comment may be in Latin-1, but a value may not", async () => {
-  const read = (text: string): Promise<Outcome> =>
-    configure({ files: { main: Buffer.from(text, "latin1") } });
-  assert.equal((await read("# Größe\ntimeout 5")).changed.timeout, 5);
-  assert.match((await read("requirepass Größe")).errors, /not valid UTF-8/);
-});

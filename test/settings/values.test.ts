@@ -102,11 +102,11 @@ test("every format gives the same result however an editor has saved it, or name
       `\ufeff${text}`,
       text.trimEnd(),
       text.replace(/^[\w-]+/gm, (name) => name.toUpperCase()),
-      ...[utf16(""), utf16("\ufeff"), utf16("\ufeff").swap16()],
+      ...[utf16("\ufeff"), utf16("\ufeff").swap16()],
     ])
       assert.deepEqual(await read(saved), expected, JSON.stringify(saved.toString()));
     const utf32 = Buffer.from(Uint32Array.from(`\ufeff${text}`, (letter) => letter.codePointAt(0)!).buffer);
-    for (const saved of [Buffer.from(text, "latin1"), utf32])
+    for (const saved of [Buffer.from(text, "latin1"), utf16(""), utf32])
       assert.match((await configure(sourcesOf(saved))).errors, /save it as UTF-8$/);
   }
 });
@@ -127,6 +127,6 @@ test("a file in the wrong format is answered with the right one", async () => {
 test("engine-version-max is 0, or a version that can be held", async () => {
   const errorsOf = async (version: number) =>
     (await configure({ flags: { "engine-version-max": version } })).errors;
-  for (const version of [0, 10, 99]) assert.equal(await errorsOf(version), "");
-  for (const version of [1, 9]) assert.match(await errorsOf(version), /0, or an engine version from 10 on/);
+  for (const version of [0, 12, 99]) assert.equal(await errorsOf(version), "");
+  for (const version of [1, 11]) assert.match(await errorsOf(version), /0, or an engine version from 12 on/);
 });

@@ -78,12 +78,9 @@ export function isAnsweredAtStart(server: ServerContext, target: Target, body: B
 function parseBody(body: Buffer): number {
   if (body.length === 0)
     throw invalid('the request has no command: send it in the path, or as JSON such as ["GET","key"]');
-  if (body[0]! >= 0xfe || body[0] === 0 || body[1] === 0)
-    throw invalid("the body is UTF-16: send it as UTF-8");
-  const hasByteOrderMark = body[0] === 0xef && body[1] === 0xbb && body[2] === 0xbf;
   try {
     const text = withoutLoneSurrogates(body);
-    return parseJson(text, hasByteOrderMark ? 3 : 0, text.length, nodes.reset(meter), "strings");
+    return parseJson(text, 0, text.length, nodes.reset(meter), "strings");
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
     throw error.code === "TOO_LARGE"

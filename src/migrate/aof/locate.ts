@@ -70,7 +70,7 @@ async function locateIn(directory: string, names: readonly string[]): Promise<Ao
 function filesOf(manifest: string): string[] {
   const byType: Record<string, string[]> = { b: [], i: [], h: [] };
   const [splitter, args] = [new InlineSplitter(), new Arguments()];
-  for (const [i, text] of systemFiles.readText(manifest, manifestBytesMax).split("\n").entries()) {
+  for (const [i, text] of systemFiles.readSavedText(manifest, manifestBytesMax).split("\n").entries()) {
     if (text.trim() === "" || text.startsWith("#")) continue;
     const line = Buffer.from(text);
     const words = splitter.split(line, 0, line.length, args) ? args.copiesOf().map(String) : [];

@@ -17,28 +17,22 @@ test("a file is read completely up to the size limit, and rejected above it", ()
   });
 });
 
-test("text files are read in UTF-8 and UTF-16, and rejected in other encodings", () => {
+test("text files are read in UTF-8 and in UTF-16 with a byte order mark, and rejected otherwise", () => {
   const path = join(folder, "saved");
-  const text = "id: grün\r\n";
-  const little = Buffer.from(text, "utf16le");
-  const big = Buffer.from(little).swap16();
-  for (const bytes of [
-    Buffer.from(text),
-    Buffer.from(`\ufeff${text}`),
-    little,
-    Buffer.concat([Buffer.from([0xff, 0xfe]), little]),
-    big,
-    Buffer.concat([Buffer.from([0xfe, 0xff]), big]),
-  ]) {
+  const read = (bytes: string | Buffer): string => {
     writeFileSync(path, bytes);
-    assert.equal(systemFiles.readSavedText(path, 100), text);
-  }
-  writeFileSync(path, "");
-  assert.equal(systemFiles.readSavedText(path, 100), "");
-  writeFileSync(path, Buffer.from(text, "latin1"));
-  assert.throws(() => systemFiles.readSavedText(path, 100), {
-    message: `cannot read ${path}: it is not valid UTF-8: save it as UTF-8`,
-  });
+    return systemFiles.readSavedText(path, 100);
+  };
+  const text = "id: grün\r\n";
+  const utf16 = Buffer.from(`\ufeff${text}`, "utf16le");
+  for (const bytes of [text, `\ufeff${text}`, utf16, Buffer.from(utf16).swap16()])
+    assert.equal(read(bytes), text);
+  assert.equal(read(""), "");
+  for (const bytes of [Buffer.from(text, "latin1"), utf16.subarray(0, -1)])
+    assert.throws(() => read(bytes), {
+      message: `cannot read ${path}: it is not valid UTF-8 or UTF-16: save it as UTF-8`,
+    });
+  assert.throws(() => read(Buffer.from("secret", "utf16le")), /NUL characters.*: save it as UTF-8$/);
 });
 
 test("an unreadable file is reported with the reason", () => {

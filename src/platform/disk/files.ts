@@ -1,4 +1,3 @@
-import { isUtf8 } from "node:buffer";
 import { appendFileSync, closeSync, existsSync, openSync, readdirSync, readSync, statSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
@@ -12,10 +11,8 @@ import { KvorumError } from "../../base/errors.ts";
 export interface Files {
   /** Reads a UTF-8 text file. Throws KvorumError if it is unreadable or larger than `bytesMax`. */
   readText(path: string, bytesMax: number): string;
-  /** Reads a text file in UTF-8 or UTF-16, as editors save it. Throws KvorumError for other encodings. */
+  /** Reads a text file in UTF-8, or in UTF-16 with a byte order mark. Throws KvorumError for other encodings. */
   readSavedText(path: string, bytesMax: number): string;
-  /** Like `readSavedText`, but lines that start with # may be in a legacy encoding such as Latin-1. */
-  readCommentedText(path: string, bytesMax: number): string;
   /** Appends to a file. If the file is missing, it is created with owner-only permissions. */
   appendPrivate(path: string, text: string): void;
   exists(path: string): boolean;
@@ -42,13 +39,6 @@ export const systemFiles: Files = {
   },
   readSavedText(path, bytesMax) {
     return readBounded(path, bytesMax, decodeText);
-  },
-  readCommentedText(path, bytesMax) {
-    return readBounded(path, bytesMax, (bytes) => {
-      // UTF-16 has zero bytes, and its lines cannot be found before it is decoded.
-      if (isUtf8(bytes) || bytes.includes(0)) return decodeText(bytes);
-      return decodeText(Buffer.from(bytes.toString("latin1").replace(/^[ \t]*#.*/gm, ""), "latin1"));
-    });
   },
   exists: existsSync,
   list(path) {
@@ -91,23 +81,15 @@ function readBytes(path: string, bytesMax: number): Buffer {
   }
 }
 
-/**
- * Decodes UTF-8, or UTF-16 as PowerShell and Notepad write it. UTF-16 is detected by its byte order mark, or
- * by a zero byte in the first character, which is always ASCII in these files. Other encodings are rejected,
- * because misreading them would silently change a password.
- */
+const encodingsByMark: Readonly<Record<string, string>> = { fffe: "utf-16le", feff: "utf-16be" };
+
+/** Rejects invalid text, because misreading it would silently change a password. */
 function decodeText(bytes: Buffer): string {
-  const [first, second, third, fourth] = bytes;
-  const isUtf32 = (first === 0 && second === 0) || (third === 0 && fourth === 0);
-  if (isUtf32) throw new Error("it is UTF-32 or binary data: save it as UTF-8");
-  const isLittle = (first === 0xff && second === 0xfe) || (first !== 0 && second === 0);
-  const isBig = (first === 0xfe && second === 0xff) || (first === 0 && second !== 0);
-  const encoding = isLittle ? "utf-16le" : isBig ? "utf-16be" : "utf-8";
-  try {
-    return new TextDecoder(encoding, { fatal: true }).decode(bytes);
-  } catch {
-    throw new Error(`it is not valid ${encoding.toUpperCase()}: save it as UTF-8`);
-  }
+  const encoding = encodingsByMark[bytes.toString("hex", 0, 2)] ?? "utf-8";
+  const text = new TextDecoder(encoding, { fatal: true }).decode(bytes);
+  if (text.includes("\0"))
+    throw new Error("it contains NUL characters, as UTF-16 without a byte order mark does: save it as UTF-8");
+  return text;
 }
 
 /** Describes a failed file operation, such as "cannot write PATH", with its reason. */
@@ -125,4 +107,5 @@ const reasons: Readonly<Record<string, string>> = {
   EROFS: "the file system is read-only",
   EBUSY: "it is a mount point; mount its directory instead",
   ENOSPC: "the disk is full",
+  ERR_ENCODING_INVALID_ENCODED_DATA: "it is not valid UTF-8 or UTF-16: save it as UTF-8",
 };

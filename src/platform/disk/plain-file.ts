@@ -2,13 +2,10 @@ import { createReadStream, createWriteStream, rmSync } from "node:fs";
 import { mkdtemp, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
-import { addAbortSignal, type Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";
 import { createGunzip } from "node:zlib";
 import { KvorumError, UsageError } from "../../base/errors.ts";
-
-const gzipMagic = Buffer.from([0x1f, 0x8b]);
 
 /** A private temporary file that holds the uncompressed contents of an input. */
 export interface PlainCopy {
@@ -41,9 +38,16 @@ export async function plainCopyOf(name: string, signal: AbortSignal): Promise<Pl
     rmSync(directory, { recursive: true, force: true });
   };
   process.on("exit", remove);
-  const path = join(directory, isStdin ? "stdin" : basename(name).replace(/(?<=\w)\.gz$/, ""));
+  // The copy keeps the file's name, which shows whether it is a part of an AOF.
+  const copyName = isStdin ? "stdin" : basename(name).replace(/(?<=\w)\.gz$/, "");
+  const save = async (...streams: NodeJS.ReadableStream[]): Promise<string> => {
+    const path = join(await mkdtemp(join(directory, "copy-")), copyName);
+    await pipeline([...streams, createWriteStream(path, { mode: 0o600 })], { signal });
+    return path;
+  };
   try {
-    await writeUncompressed(isStdin ? process.stdin : createReadStream(name), path, signal);
+    let path = isConsumed ? await save(isStdin ? process.stdin : createReadStream(name)) : name;
+    if (await isGzipFile(path)) path = await save(createReadStream(path), createGunzip());
     return { path, isConsumed, remove };
   } catch (error) {
     remove();
@@ -53,30 +57,10 @@ export async function plainCopyOf(name: string, signal: AbortSignal): Promise<Pl
 
 /** Resolves with false for an unreadable path, which the caller reports when it opens it. */
 function isGzipFile(path: string): Promise<boolean> {
-  const head = buffer(createReadStream(path, { start: 0, end: gzipMagic.length - 1 }));
-  return head.then(isGzip, () => false);
+  return buffer(createReadStream(path, { start: 0, end: 2 })).then(isGzip, () => false);
 }
 
-function isGzip(head: Buffer): boolean {
-  return gzipMagic.equals(head.subarray(0, gzipMagic.length));
-}
-
-async function writeUncompressed(input: Readable, path: string, signal: AbortSignal): Promise<void> {
-  const chunks: AsyncIterableIterator<Buffer> = addAbortSignal(signal, input)[Symbol.asyncIterator]();
-  try {
-    let head = Buffer.alloc(0);
-    while (head.length < gzipMagic.length) {
-      const { done, value } = await chunks.next();
-      if (done) break;
-      head = Buffer.concat([head, value]);
-    }
-    const whole = async function* (): AsyncGenerator<Buffer> {
-      yield head;
-      yield* chunks;
-    };
-    const output = createWriteStream(path, { flags: "wx", mode: 0o600 });
-    await (isGzip(head) ? pipeline(whole, createGunzip(), output, { signal }) : pipeline(whole, output));
-  } finally {
-    input.destroy();
-  }
+/** Whether the first bytes of a file are those of gzip. */
+export function isGzip(head: Buffer): boolean {
+  return head.toString("hex", 0, 3) === "1f8b08";
 }

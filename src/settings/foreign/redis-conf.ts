@@ -90,7 +90,7 @@ class RedisConfReader {
         if (parents.includes(resolve(path))) throw new Error(`${path} includes itself`);
         if (++this.#includes > limits.configIncludesMax)
           throw new Error(`a configuration may include ${limits.configIncludesMax} files`);
-        this.read({ path, text: systemFiles.readCommentedText(path, limits.configBytesMax) }, parents);
+        this.read({ path, text: systemFiles.readSavedText(path, limits.configBytesMax) }, parents);
       }
     } catch (error) {
       this.problems.push(`include (${source}): ${(error as Error).message}`);
