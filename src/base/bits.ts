@@ -1,10 +1,12 @@
-import { bitmapModule, countInWord, operandAt, windowBytes } from "./kernels/bitmap.ts";
+import * as source from "./kernels/bitmap.ts";
+import { operandAt, windowBytes } from "./kernels/bitmap.ts";
+import { wasm } from "./kernels/bitmap-wasm.ts";
 import { lazyKernels } from "./kernels/kernels.ts";
-import { copyBytes } from "./words.ts";
+import { copyBytes, countInWord } from "./words.ts";
 
 // Bitmap operations with Redis bit numbering: bit 0 is the most significant bit of the first byte.
 
-const kernels = lazyKernels(bitmapModule);
+const kernels = lazyKernels(source, wasm);
 
 /**
  * Counts the set bits from bit `first` to bit `last`, inclusive, of the value that starts at byte `start`.
@@ -84,7 +86,7 @@ export function combinedBits(): Buffer {
 
 /**
  * Combines the `length` bytes of `value` from `start` into the first `size` bytes of `combinedBits()`. The value is
- * padded with zeros. `differing` and `common` select the operation, as in `BitmapFunctions.combine`.
+ * padded with zeros. `differing` and `common` select the operation, as in the kernel `combine`.
  */
 export function combineBits(
   size: number,

@@ -116,3 +116,10 @@ const cachedBuffers: Uint8Array[] = Array<Uint8Array>(4).fill(lastBytes);
 const cachedViews: DataView[] = Array<DataView>(4).fill(lastView);
 /** Index of the ring buffer slot to replace next. */
 let oldest = 0;
+
+/** Counts the set bits of a 32-bit word. It sums them per pair of bits, per nibble, per byte, and then over the bytes. */
+export function countInWord(word: number): number {
+  const pairs = (word - ((word >>> 1) & 0x55555555)) | 0;
+  const nibbles = (pairs & 0x33333333) + ((pairs >>> 2) & 0x33333333);
+  return Math.imul((nibbles + (nibbles >>> 4)) & 0x0f0f0f0f, 0x01010101) >>> 24;
+}

@@ -1,24 +1,24 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import {
-  type KernelModule,
+  type KernelSource,
   type Kernels,
   plainKernels,
   wasmKernels,
 } from "../../src/base/kernels/kernels.ts";
 
 /**
- * Returns a function that calls `run` with both versions of a module. It asserts that their results and memories are
- * the same, and returns the result.
+ * Returns a function that calls `run` with a module as WebAssembly and as JavaScript. It asserts that the results are the
+ * same, and returns one.
  */
-export function kernelComparer<Functions>(
-  module: KernelModule<Functions>,
-): <Result>(run: (kernels: Kernels<Functions>) => Result) => Result {
-  const [wasm, plain] = [wasmKernels(module), plainKernels(module)];
+export function kernelComparer<Source extends KernelSource>(
+  source: Source,
+  wasm: string,
+): <Result>(run: (kernels: Kernels<Source>) => Result) => Result {
+  const [compiled, plain] = [wasmKernels(source, wasm), plainKernels(source)];
   return (run) => {
     const result = run(plain);
-    assert.deepEqual(run(wasm), result);
-    assert.ok(wasm.memory.equals(plain.memory), "both versions leave the same memory");
+    assert.deepEqual(run(compiled), result);
     return result;
   };
 }

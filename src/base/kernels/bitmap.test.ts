@@ -2,9 +2,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { kernelComparer, noise } from "../../../test/support/kernels.ts";
 import { firstSeed } from "../../../test/support/seed.ts";
-import { bitmapModule, operandAt, windowBytes } from "./bitmap.ts";
+import * as source from "./bitmap.ts";
+import { operandAt, windowBytes } from "./bitmap.ts";
+import { wasm } from "./bitmap-wasm.ts";
 
-const onBoth = kernelComparer(bitmapModule);
+const onBoth = kernelComparer(source, wasm);
 /** Every tail of a short operand, and some of the longest. */
 const lengths = [...Array(100).keys(), ...[33, 16, 1, 0].map((missing) => windowBytes - missing)];
 const random = noise(operandAt + windowBytes + 64, firstSeed);

@@ -5,7 +5,9 @@ import { fieldOf } from "../../../test/support/search/fixtures.ts";
 import { limits } from "../../base/limits.ts";
 import type { VectorField } from "../schema.ts";
 import { distanceFrom, storedVectors } from "./distance.ts";
-import { storedAt, vectorModule } from "./kernels.ts";
+import * as source from "./kernels.ts";
+import { storedAt } from "./kernels.ts";
+import { wasm } from "./kernels-wasm.ts";
 
 type Metric = VectorField["metric"];
 
@@ -38,7 +40,7 @@ function exactDistance(metric: Metric, a: Float32Array, b: Float32Array): number
 }
 
 test("both versions of the kernels give the same bits, also on overflow and underflow", () => {
-  const compare = kernelComparer(vectorModule);
+  const compare = kernelComparer(source, wasm);
   for (const dimensions of [1, 16, 17, 768, limits.searchDimensionsMax])
     for (const scale of dimensions > 768 ? [1] : [1, 1e-21, 1e19, 1e38]) {
       const [query, stored] = [1, 2].map(

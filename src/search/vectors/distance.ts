@@ -2,9 +2,11 @@ import { lazyKernels } from "../../base/kernels/kernels.ts";
 import { copyBytes } from "../../base/words.ts";
 import type { Distance } from "../query.ts";
 import type { VectorField } from "../schema.ts";
-import { blockBytes, storedAt, vectorModule } from "./kernels.ts";
+import * as source from "./kernels.ts";
+import { blockBytes, storedAt } from "./kernels.ts";
+import { wasm } from "./kernels-wasm.ts";
 
-const kernels = lazyKernels(vectorModule);
+const kernels = lazyKernels(source, wasm);
 /** The most bytes that are copied ahead. They fit into the second-level cache. */
 const copiedBytesMax = 98_304;
 /** The query that is in the memory of the kernels. */

@@ -4,11 +4,13 @@ import { fc } from "../../../../test/support/fast-check.ts";
 import { kernelComparer, noise } from "../../../../test/support/kernels.ts";
 import { testSize } from "../../../../test/support/test-size.ts";
 import { estimateOfHistogram } from "./estimate.ts";
-import { packedAt, registerModule } from "./kernels.ts";
+import * as source from "./kernels.ts";
+import { packedAt } from "./kernels.ts";
+import { wasm } from "./kernels-wasm.ts";
 import { denseBytes, headerBytes, registerCount, setRegister } from "./registers.ts";
 import { estimateOf } from "./union.ts";
 
-const onBoth = kernelComparer(registerModule);
+const onBoth = kernelComparer(source, wasm);
 const runs = { numRuns: testSize(20, 2_000) };
 
 /** Ranks in a random range, with a few outside of it. */
@@ -52,13 +54,14 @@ test("merge keeps the maximum of each register, and pack encodes the result", ()
 });
 
 function summaryOf(ranks: Uint8Array): [zeros: number, sum: number] {
-  return onBoth(({ memory, summarize }) => {
+  return onBoth(({ memory, sumRanks, zeroRanks }) => {
     memory.set(ranks);
-    return summarize();
+    const sum = sumRanks();
+    return [zeroRanks(), sum];
   });
 }
 
-test("summarize is exact up to rank 40, also for the largest sums", () => {
+test("sumRanks is exact up to rank 40, also for the largest sums", () => {
   for (let rank = 0; rank < 64; rank++) {
     const term = rank > 40 ? Infinity : rank === 0 ? 0 : 1 / Number(1n << BigInt(rank));
     const zeros = rank === 0 ? 1 : 0;

@@ -2,7 +2,9 @@ import type { Int64 } from "../../../base/int64.ts";
 import { lazyKernels } from "../../../base/kernels/kernels.ts";
 import { copyBytes } from "../../../base/words.ts";
 import { estimateOfHistogram, estimateOfSum } from "./estimate.ts";
-import { packedAt, registerModule } from "./kernels.ts";
+import * as source from "./kernels.ts";
+import { packedAt } from "./kernels.ts";
+import { wasm } from "./kernels-wasm.ts";
 import { denseBytes, headerBytes, isDense, registerCount } from "./registers.ts";
 import { eachRun, runLength, runRank, shortRunLengths, valueRun } from "./sparse.ts";
 
@@ -10,7 +12,7 @@ import { eachRun, runLength, runRank, shortRunLengths, valueRun } from "./sparse
  * The union is the maximum of each register across the HyperLogLogs that the running command has added. It is kept in
  * the memory of the kernels, so there is only one.
  */
-const kernels = lazyKernels(registerModule);
+const kernels = lazyKernels(source, wasm);
 
 /** Empties the union, and returns a view of it: the first `registerCount` bytes are its ranks. */
 export function clearUnion(): Uint8Array {
@@ -33,9 +35,9 @@ export function addToUnion(bytes: Uint8Array, start: number, end: number): boole
 
 /** Estimates the cardinality of the union. */
 export function estimateOfUnion(): Int64 {
-  const { memory, summarize } = kernels();
-  const [zeros, sum] = summarize();
-  if (sum !== Infinity) return estimateOfSum(zeros, sum);
+  const { memory, sumRanks, zeroRanks } = kernels();
+  const sum = sumRanks();
+  if (sum !== Infinity) return estimateOfSum(zeroRanks(), sum);
   histogram.fill(0);
   for (let i = 0; i < registerCount; i++) histogram[memory[i]!]!++;
   return estimateOfHistogram(histogram);
