@@ -65,6 +65,7 @@ export const slowLists: Readonly<Record<string, readonly string[]>> = {
     // Earlier releases
     "test/client/bundles.",
     "test/releases/handover/short.",
+    "test/releases/recorded/",
     "test/releases/runbook/short.",
     // The package, real processes and clients, and a browser
     "test/affected.",

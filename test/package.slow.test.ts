@@ -75,8 +75,6 @@ test("the installed types accept valid options and reject others", async () => {
     await startNode({ maxclients: "many" });
     // @ts-expect-error
     await startCluster({ join: node.address });
-    // Programs written for earlier releases can name the configuration only like this.
-    export const start = (config: Parameters<typeof startNode>[0]) => startNode({ ...config, port: 0 }, console);
   `;
   project.write("options.ts", source);
   const flags = "--noEmit --strict --skipLibCheck --module nodenext --target es2023 --types node".split(" ");

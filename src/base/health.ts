@@ -55,7 +55,7 @@ export function countVoters(members: readonly MemberHealth[], writeQuorum: numbe
   return { voters: voters.length, majority, writes, alive, spare: alive - writes, reliable };
 }
 
-/** The summaries of the alarms that observers recognize. Members of earlier releases send them too, so they are fixed. */
+/** The summaries of the alarms that observers recognize. Members of the previous release send them too, so they are fixed. */
 export const summaries = {
   slowDisk: "the disk is slow",
   lowSpace: "disk space is low",

@@ -33,8 +33,6 @@ export const introducedIn = {
   generalLimits: 8,
   /** Large writes build, merge or trim their trees in bulk, which takes fewer steps. */
   bulkWrites: 8,
-  /** A command of any shape can be replicated in parts, and its upload can be aborted. */
-  longCommands: 8,
   /** Existing commands accept the options and DUMP payloads of Redis 8, such as BITOP DIFF and XREADGROUP CLAIM. */
   redis8Arguments: 8,
   /** RESTORE does not round large integers. */
@@ -80,8 +78,6 @@ export const introducedIn = {
    * history can be stopped.
    */
   historyJournal: 8,
-  /** Database 0 can be split into shards. */
-  shards: 8,
 
   // Release 0.3.0
   /**
@@ -91,8 +87,6 @@ export const introducedIn = {
   accurateScriptCosts: 9,
   /** A log entry can limit the pages that its scripts allocate, so that they run in a large store. */
   scriptPageLimits: 9,
-  /** A log entry can limit the data that its scripts add, to enforce maxmemory. */
-  scriptGrowthLimits: 9,
   /** The growth limit of a log entry also covers commands that copy stored data. */
   copyGrowthLimits: 9,
   /** The hard growth limit of a log entry also covers XREADGROUP without COUNT. */
@@ -121,8 +115,6 @@ export const introducedIn = {
   advancedTime: 9,
   /** An element is popped for a blocked client only after its member has confirmed the client. */
   confirmedDelivery: 9,
-  /** Commands from another shard are numbered in the session of their link, so that each is applied once. */
-  linkSessions: 9,
   /**
    * A client that exhausts sessions, leases or the script cache does not affect members or the plain commands
    * of other clients.

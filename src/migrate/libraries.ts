@@ -11,7 +11,7 @@ import type { SourceParts } from "./source.ts";
  */
 const listCommand = ["FUNCTION", "LIST", "WITHCODE"];
 
-/** Returns the code of all function libraries in a kvorum cluster. Older releases have none. */
+/** Returns the code of all function libraries in a kvorum cluster. */
 export async function librariesOf(cluster: Pick<ClusterKeys, "call">): Promise<readonly Buffer[]> {
   return codesInReply(await cluster.call(0, listCommand));
 }

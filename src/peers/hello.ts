@@ -90,7 +90,7 @@ export function parseHello(json: string): Hello | { readonly protocol: number } 
   const hello = value as Record<string, unknown>;
   if (!Number.isSafeInteger(hello.protocol)) return undefined;
   if (hello.protocol !== protocolVersion) return { protocol: hello.protocol as number };
-  // The first release states no engine version. Neither does a supervisor of 0.6.0, which accepts two proofs.
+  // The first release states no engine version. Neither does a supervisor up to 0.6.0, but it has `twoProofs`.
   hello.engineVersion ??= hello.twoProofs ? previousRelease.engineVersion : 1;
   return isHello(hello) ? hello : undefined;
 }

@@ -40,7 +40,7 @@ export type WatchEnd =
    * This member has lost its leader or is shutting down. The client can resume from `next` on another member.
    */
   | { readonly reason: "cut-off"; readonly next: number }
-  /** The database's change history cannot be enabled, for example because a member runs an older release. */
+  /** The database's change history cannot be enabled, for example because the cluster has shards. */
   | { readonly reason: "refused"; readonly next: number; readonly message: string };
 
 export interface Watcher {

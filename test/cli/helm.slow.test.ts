@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { describe, test } from "node:test";
 import { parseAllDocuments } from "yaml";
+import { previousRelease } from "../../src/engine/version.ts";
 import { readConfig } from "../../src/node/config.ts";
 import { ApiServer, apiServer, memberFlags } from "../etcd/api-server.ts";
 import { type Ending, Running } from "../support/command-line.ts";
@@ -262,8 +263,11 @@ settings: { maxmemory: 1500000000, backup-interval: 1209600, tls-plain: no, tls-
       const [begin, end] = [...manual.matchAll(/^helm upgrade store deploy\/helm ([^#\n]+)/gm)].map(
         ([, args]) => args!.trim().split(" "),
       );
-      assert.equal(await holdAfter(...begin!), 11);
-      assert.equal(await holdAfter("--reuse-values", "--set", "settings.engine-version-max=null"), 11);
+      assert.equal(await holdAfter(...begin!), previousRelease.engineVersion);
+      assert.equal(
+        await holdAfter("--reuse-values", "--set", "settings.engine-version-max=null"),
+        previousRelease.engineVersion,
+      );
       assert.equal(await holdAfter(...end!), undefined);
 
       const pods = "/api/v1/namespaces/default/pods";

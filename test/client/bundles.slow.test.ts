@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { countJobs, countSource } from "../../src/client/jobs/queue-scripts.ts";
 import { VirtualJobs } from "./virtual-jobs.ts";
 
-// Queues with the bundles of release 0.5.0. In test/releases, its real workers write them.
+// Queues with the bundles of release 0.5.0.
 
 const schedule = "jobs:delayed:g{jobs}";
 

@@ -72,8 +72,12 @@ const crashes = [
 ];
 
 for (const name of crashes)
-  test(`a log entry that crashed its own release is replayed: ${name}`, needsRelease, async () => {
-    const { script } = extremes.find((each) => each.name === name)!;
-    const [now, then] = (await loadEngines())(introducedIn.applications, wordsOf({ script, reply: "" }));
-    assert.equal(now, then);
-  });
+  test(
+    `a script that crashed release 0.1.0 has a result at its engine version: ${name}`,
+    needsRelease,
+    async () => {
+      const { script } = extremes.find((each) => each.name === name)!;
+      const [now, then] = (await loadEngines())(introducedIn.applications, wordsOf({ script, reply: "" }));
+      assert.equal(now, then);
+    },
+  );

@@ -363,46 +363,19 @@ describe("a cluster that 0.2.0 has split", { concurrency: true }, () => {
       await until(async () => !(await status()).includes("settings differ"), 50);
     });
 
-  test("executes scripts, counts and SCRIPT per shard until cluster-client-listen is set", async () => {
+  test("behaves as one store without cluster-client-listen", async () => {
     await using cluster = await start();
-    for (const key of [low, high, other]) await callAt(cluster, "n1", "SET", key, 1);
-    const script = "return#redis.call('KEYS','*')";
-    const programs: readonly [commands: string[], before: RegExp, after: RegExp][] = [
-      [[`EVAL ${script} 0`], /^1$/, /needs all shards/],
-      [["MULTI", `EVAL_RO ${script} 1 ${low}`, "EXEC"], /^1$/, /needs all shards/],
-      [["DBSIZE"], /^3$/, /^3$/],
-      [["READONLY", "DBSIZE"], /^1$/, /^3$/],
-      [["READONLY", "READWRITE", "KEYS *"], /^[^,]+$/, /,.+,/],
-      [["MULTI", "SCRIPT FLUSH", "SCRIPT EXISTS a", "EXEC"], /^OK,0$/, /needs all shards/],
-      [["MULTI", "SCRIPT FLUSH", `GET ${high}`, "EXEC"], /^OK,1$/, /needs all shards/],
-      [["MULTI", "SCRIPT FLUSH", "FLUSHALL", "EXEC"], /needs all shards/, /needs all shards/],
-      [["MULTI", "SCRIPT LOAD return", "CLIENT SETNAME a", "EXEC"], /,OK$/, /needs all shards/],
-      [["KVORUM STATUS"], /needs_cluster_port/, /^(?!.*needs_cluster_port)/s],
-    ];
-    const run = async (commands: readonly string[]): Promise<string> => {
+    const run = async (...commands: readonly string[]): Promise<string> => {
       using client = await connect(cluster, "n1", "PING", ...commands.slice(0, -1));
       return String(await client.call(...commands.at(-1)!.split(" ")));
     };
-    for (const [commands, before] of programs) assert.match(await run(commands), before);
-    await cluster.kill("n1");
-    const listen = `${cluster.addressOf("n1").host}:7100`;
-    await (await cluster.startNode("n1", { "cluster-client-listen": listen })).ready;
-    await until(async () => (await run([`EVAL ${script} 0`])) !== "1");
-    for (const [commands, , after] of programs) assert.match(await run(commands), after);
-  });
-
-  test("keeps keyspace events per shard until cluster-client-listen is set", async () => {
-    await using cluster = await start();
-    await cluster.kill("n1");
-    const listen = `${cluster.addressOf("n1").host}:7100`;
-    await (await cluster.startNode("n1", { "cluster-client-listen": listen })).ready;
-    using all = await connect(cluster, "n1", "SUBSCRIBE __keyevent@0__:set");
-    using own = await connect(cluster, "n1.1", "SUBSCRIBE __keyevent@0__:set");
+    await until(async () => /needs all shards/.test(await run("EVAL return#redis.call('KEYS','*') 0")));
+    using subscriber = await connect(cluster, "n1.1", "SUBSCRIBE __keyevent@0__:set");
     for (const key of [low, high, other]) {
       await callAt(cluster, "n1", "SET", key, 1);
-      const event = ["message", "__keyevent@0__:set", key];
-      assert.deepEqual(await all.reply(), event);
-      if (key !== low) assert.deepEqual(await own.reply(), event);
+      assert.deepEqual(await subscriber.reply(), ["message", "__keyevent@0__:set", key]);
     }
+    assert.equal(await run("READONLY", "DBSIZE"), "3");
+    assert.match(await run("MULTI", "SCRIPT FLUSH", "SCRIPT EXISTS a", "EXEC"), /needs all shards/);
   });
 });

@@ -6,7 +6,7 @@ import { EtcdFault } from "./fault.ts";
 import { sliceBudget } from "./range-reader.ts";
 
 /** A request has exceeded its work limit. */
-export class WorkFault extends EtcdFault {
+class WorkFault extends EtcdFault {
   constructor() {
     super(
       "resourceExhausted",

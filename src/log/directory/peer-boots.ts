@@ -23,7 +23,7 @@ const membersMax = 256;
 
 /**
  * Error text for a peer that runs on an outdated data directory. Do not change it: the rejected node matches
- * on this text, and older releases send it too.
+ * on this text, and the previous release sends it too.
  */
 export function outdatedStartText(id: string): string {
   return `${id} has been started since from this data directory, or a copy of it: of copies only the newest may run`;

@@ -274,7 +274,7 @@ export class KeyTransfer {
   async #write(db: number, key: Buffer, { dump, deadline }: DumpedKey, source: SendCommand): Promise<string> {
     const ask = this.#askCluster(db);
     const { rdbVersion } = this.#parts.cluster;
-    // `KeyWriter` first checks that the cluster has Bloom filters, because a refusal during an upgrade would end the import.
+    // `KeyWriter` first checks that the cluster has Bloom filters, because RESTORE would report only bad data.
     if (Buffer.isBuffer(dump) && !mayLoseData(dump) && !isFilterDump(dump, 0, dump.length)) {
       const payload = deadline < 0 ? [0, dump] : [deadline, dump, "ABSTTL"];
       const reply = await ask(["RESTORE", key, ...payload, "REPLACE"]);

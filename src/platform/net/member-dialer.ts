@@ -21,7 +21,7 @@ export function memberVerification(names: MemberNames, logger: Logger): MemberVe
     refusalOf: (certificate, host) => names.refusalOf(certificate, host),
     rejected(address, reason) {
       logger.error(`rejected the TLS certificate of ${address}: ${reason}`);
-      // The returned line is sent to the rejected peer, which logs it even if it runs an earlier release.
+      // The returned line is sent to the rejected peer, which logs it.
       return `${rejectionPrefix}: ${reason}\n`;
     },
     handshakeFailed(address, { code, message }, elapsedMs) {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Engine } from "../../engine/engine.ts";
 import { encodeArguments } from "../../engine/executor/transaction.ts";
-import { engineVersionMax } from "../../engine/version.ts";
+import { engineVersionMax, previousRelease } from "../../engine/version.ts";
 import type { Clock } from "../../platform/clock.ts";
 import { commandOf } from "../../protocol/commands/table.ts";
 import type { Consensus } from "../consensus/consensus.ts";
@@ -36,6 +36,24 @@ test("a command that waits tries again at the next tick, although a later one is
   assert.match(refusal()!, /^ERR 'hset' needs a newer release than engine-version-max allows on n1: to end/);
   engine.raiseVersion(engineVersionMax);
   assert.equal(refusal(), "");
+});
+
+test("beside a member of the previous release, every write waits until the cluster has its engine version", () => {
+  const set = encodeArguments(["SET", "k", "v"].map((word) => Buffer.from(word)));
+  const refusalOf = (version: number, ofPeer: number): string | undefined => {
+    const engine = new Engine([1, 2]);
+    engine.raiseVersion(version);
+    const consensus = {
+      configuration: { members: [{ id: "n2" }] },
+      roster: { engineVersionOf: () => ofPeer, engineVersionHoldOf: () => Number.POSITIVE_INFINITY },
+    };
+    const parts = { engine, consensus, clock: { monotonicMs: () => 0 }, writeTimeoutMs: 1_000 };
+    return new VersionGate(parts as unknown as VersionGateParts).refusalOf(commandOf(set), set);
+  };
+  const previous = previousRelease.engineVersion;
+  assert.equal(refusalOf(previous - 1, previous), undefined);
+  assert.equal(refusalOf(previous, previous), "");
+  assert.equal(refusalOf(previous - 1, engineVersionMax), "");
 });
 
 test("the obstacle is a member with an older release, or else one that holds a lower engine version", () => {

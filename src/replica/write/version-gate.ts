@@ -46,7 +46,8 @@ export class VersionGate {
    * wait.
    */
   refusalOf(command: Command, args: Arguments): string | undefined {
-    const { since: version, what } = newestWithin(command, args);
+    const { since, what } = newestWithin(command, args);
+    const version = Math.max(since, this.#versionMin());
     if (version <= this.#parts.engine.version) return "";
     const obstacle = this.obstacleTo({ since: version, what });
     if (obstacle !== undefined) return obstacle;
@@ -67,6 +68,20 @@ export class VersionGate {
     if (older !== undefined) return olderMember(what, older.id);
     const holder = members.find(({ id }) => roster.engineVersionHoldOf(id) < since);
     return holder && heldByMember(what, holder.id);
+  }
+
+  /**
+   * The engine version that every write needs. A leader of this release raises older data before it appends a write,
+   * but one of the previous release does so only after it has heard from all members.
+   */
+  #versionMin(): number {
+    const { engine, consensus } = this.#parts;
+    const { engineVersion } = previousRelease;
+    if (engine.version >= engineVersion) return engineVersion;
+    const { roster, configuration } = consensus;
+    return configuration.members.some(({ id }) => roster.engineVersionOf(id) === engineVersion)
+      ? engineVersion
+      : 1;
   }
 
   #mayWaitFor(missing: string): boolean {

@@ -1,7 +1,7 @@
 import { limits } from "../../base/limits.ts";
 import { encode, linkCommand } from "./link-protocol.ts";
 
-/** A shard that cannot open a session, as during an upgrade, is asked again after this time. */
+/** A shard that cannot open a session is asked again after this time. */
 const reopenMs = 1_000;
 
 /** The sender's state of the session in which the commands of a link are numbered. */

@@ -173,14 +173,12 @@ class CheckedRunbook implements Runbook {
   }
 
   #healthFaults({ shards, health }: Status): string[] {
-    const { versions, cluster } = this.deployment;
+    const { cluster } = this.deployment;
     const isExpected = (headline: string): boolean => {
       const [, member = "", summary = ""] = headline.split(": ");
       return (
         loadWarnings.includes(summary) ||
-        (summary === shortWindow && member === this.#busy && this.#isBusyShortened) ||
-        // Release 0.5.0 warns about every certificate that is valid for less than 14 days.
-        (summary === "a certificate expires soon" && versions.get(machineOf(member)) === this.previous)
+        (summary === shortWindow && member === this.#busy && this.#isBusyShortened)
       );
     };
     const machines = [...cluster.machines.keys()].sort().join();

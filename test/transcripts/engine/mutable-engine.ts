@@ -50,7 +50,7 @@ export async function bundleMutableEngine(): Promise<MutableEngine> {
 
 /** Returns the source of version.ts, in which `mutations` overrides the replay rules. Adds them to `found`. */
 function withMutableRules(path: string, found: Map<string, number>): string {
-  const rule = /(?<=^ {2}(\w+): )\d+(?=,.*const peerAbilities)/gms;
+  const rule = /(?<=^ {2}(\w+): )\d+(?=,$)/gms;
   return readFileSync(path, "utf8").replace(rule, (version, name: string) => {
     found.set(name, Number(version));
     return `mutations.${name} ?? ${version}`;

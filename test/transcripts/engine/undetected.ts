@@ -7,7 +7,6 @@ const needsGrowthLimit = "It has no effect without KVORUM SCRIPTGROWTH, which ve
 export const undetected: Readonly<Record<string, string>> = {
   "engine/costs.ts: stepsPerShortElement = 400": onlySlices,
   "engine/costs.ts: stepsPerRevokedKey = 8000": onlySlices,
-  "engine/costs.ts: stepsPerLegacyOperation = 20000": onlyProposals,
   "engine/commands/bloom/add.ts: x.state.budget.charge((Math.min(filter.changedWords, filter.chunkCount) * chunkNodeBytes) / 2) = 2":
     "It counts toward `limits.transactionWriteWorkMax`, which a transaction reaches only with 300,000 items.",
   "engine/commands/stream/streams.ts: x.work += workMaxOf(x) / 2 = 2":
@@ -29,15 +28,11 @@ export const undetected: Readonly<Record<string, string>> = {
   "collections = 4": "No code reads it: the commands have `since: 4`.",
   "history = 5": "The engine does not read it: the commands have `since: 5`.",
   "applications = 7": "In the engine it only affects RESTORE and scripts, which version 1 lacks.",
-  "longCommands = 8": onlyProposals,
   "storedSettings = 8": onlyProposals,
   "snapshotFormat8 = 8": "It selects the format of snapshots, whose bytes are not recorded.",
   "leasesSurviveOutages = 8": onlyProposals,
-  "shards = 8": onlyProposals,
   "scriptPageLimits = 9": onlyProposals,
-  "scriptGrowthLimits = 9": onlyProposals,
   "copyGrowthLimits = 9": needsGrowthLimit,
   "deliveryGrowthLimits = 9": needsGrowthLimit,
-  "linkSessions = 9": onlyProposals,
   "savedAccesses = 11": "It adds the LRU or LFU statistics to snapshots, which are not replicated state.",
 };

@@ -42,7 +42,7 @@ export function replyingInSlices(serve: Service<Steps>): Handler {
 
 /**
  * Whether the command may run in time slices. Before engine version 8 (the version of the rules for applying
- * log entries), writes execute in one step, as they do on members that run release 0.1.0.
+ * log entries), writes execute in one step.
  */
 function maySlice({ command, state }: Execution): boolean {
   return !command.isWrite || state.rules.largeEtcdRequests;

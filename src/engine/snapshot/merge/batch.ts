@@ -13,7 +13,7 @@ import type { SlotRange } from "../../state/shard/session-slots.ts";
 export const operations = {
   /**
    * A record that replaces its key. A large collection starts empty. Under an LRU or LFU policy, a u8 (1 for LFU) and a u32
-   * follow: the key's counter, or its idle time in units of `idleUnitMs`. Releases up to 0.4.0 ignore them.
+   * follow: the key's counter, or its idle time in units of `idleUnitMs`.
    */
   put: 1,
   /** The record of a large collection that keeps its items. */
