@@ -9,8 +9,8 @@ const sources = join(import.meta.dirname, "../../src");
 
 export const kernelPaths: readonly string[] = [
   "base/kernels/bitmap.ts",
+  "base/kernels/crc32-fold.ts",
   "engine/structures/hyperloglog/kernels.ts",
-  "platform/crc32-kernel.ts",
   "search/vectors/kernels.ts",
 ].map((name) => join(sources, name));
 

@@ -1,7 +1,7 @@
 import { crc32 as zlibCrc32 } from "node:zlib";
+import * as source from "../base/kernels/crc32-fold.ts";
+import { wasm } from "../base/kernels/crc32-fold-wasm.ts";
 import { lazyKernels } from "../base/kernels/kernels.ts";
-import * as source from "./crc32-kernel.ts";
-import { wasm } from "./crc32-kernel-wasm.ts";
 
 const kernels = lazyKernels(source, wasm);
 const tailBytes = 300 * 16;

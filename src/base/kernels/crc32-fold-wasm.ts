@@ -1,4 +1,4 @@
-// Generated from crc32-kernel.ts. To update it, run: npm run build && node dist/scripts/kernels.js
-// Source hash: 510bed3c34e6a76158bbe42949377028be4817e815005e25900518c8bfb15066
+// Generated from crc32-fold.ts. To update it, run: npm run build && node dist/scripts/kernels.js
+// Source hash: 017d558385d2f8630b98938d6c2209ccd56519c0c60c55fdbe8a1bb1b63dc294
 export const wasm: string =
   "AGFzbQEAAAABBgFgAn9/AAIPAQNlbnYGbWVtb3J5AgAAAwIBAAZFBHsB/QwAAAAAAAAAAAAAAAAAAAAAC3sB/QwAAQL/AwQF/wYHCP8JCgv/C3sB/QwAAQIEBQYICQoMDQ7/////C38AQQELBz8FBHplcm8DAA91bnBhY2tlZFRyaXBsZXMDAQ1wYWNrZWRUcmlwbGVzAwILbWVtb3J5UGFnZXMDAwRmb2xkAAAKUgFQAQJ/A0AgACACaiIDIAL9AAQAIAJBkAtq/QAEAP1RIAJB0A5q/QAEACACQbATav0ABAD9Uf1RIAP9AAQA/VH9CwQAIAJBEGoiAiABSA0ACws=";

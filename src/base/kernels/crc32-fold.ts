@@ -1,6 +1,6 @@
-import { type Int, load, store, vectorBytes, xor } from "../base/kernels/simd.ts";
+import { type Int, load, store, vectorBytes, xor } from "./simd.ts";
 
-// The kernel of crc32.ts, which explains the method and the layout of the memory.
+// The kernel of platform/crc32.ts, which explains the method and the layout of the memory.
 
 export const memoryPages = 1;
 
