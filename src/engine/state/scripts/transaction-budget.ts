@@ -251,4 +251,4 @@ export class TransactionBudget {
 const legacyTransactionSteps: number = limitsOf(1).transactionWorkMax;
 
 /** The error of a transaction that exceeds the work limit of engine versions before 8. */
-export const legacyTransactionError: string = `TOO_LARGE it takes longer than ${legacyTransactionSteps / stepsPerMs} ms: split it`;
+const legacyTransactionError: string = `TOO_LARGE it takes longer than ${legacyTransactionSteps / stepsPerMs} ms: split it`;
