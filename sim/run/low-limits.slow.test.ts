@@ -22,7 +22,8 @@ const fixed: Readonly<Record<string, string>> = {
   "Part of a file format, a protocol or the replicated state": `
     argumentsAnnouncedMax unauthenticatedArgumentsMax unauthenticatedBulkBytesMax databases databasesMax deadlineMsMax
     configurationBytesMax peerLineBytesMax peerAnswerBytesMax refusalBytesMax snapshotFrameBytesMax logPayloadBytesMax
-    smallFileBytesMax shardsMax splitsMax restoreRevisionsMin stringBytesMax filterBytesMax fieldDeadlineMsMax`,
+    smallFileBytesMax shardsMax splitsMax restoreRevisionsMin stringBytesMax filterBytesMax fieldDeadlineMsMax
+    listedLockKeysMax`,
   "A measurement or share of the host's memory, disk or descriptors, which are not simulated": `
     filesKept connectionsKept clientBytes cacheWritesShare heapBytesMin stackBytesMin programBytesMax programStepBytes
     containerBufferShare containerRelayShare containerBytesSafe retentionDiskShare retentionSnapshotFactor

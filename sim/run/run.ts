@@ -257,6 +257,17 @@ export class SimRun {
     await this.#advance(scheduler.nowMs + aroundOutageMs);
   }
 
+  /**
+   * Waits for the last replies. Clients roll transactions back with endless scripts, and the throttle would delay each
+   * of those by more than a minute, so it is switched off meanwhile.
+   */
+  async #untilClientsRest(limitMs: number): Promise<boolean> {
+    using _unthrottled = lowerLimits({ throttleFactorMin: 0, throttleFactorMax: 0 });
+    for (const { alive } of this.#nodes) alive?.server?.throttle.end();
+    const clients = [...this.#clients, ...this.#featureClients];
+    return await this.#until(() => clients.every((client) => client.isAtRest), limitMs);
+  }
+
   async #liveness(greedy: GreedyClient | undefined): Promise<void> {
     const { scheduler } = this.world;
     const { convergence } = this.#watch.checkers;
@@ -274,8 +285,7 @@ export class SimRun {
       return;
     }
     if (greedy !== undefined) await this.#checkWrites(greedy);
-    const clients = [...this.#clients, ...this.#featureClients];
-    if (!(await this.#until(() => clients.every((client) => client.isAtRest), limitMs + restMsMax)))
+    if (!(await this.#untilClientsRest(limitMs + restMsMax)))
       this.#violations.add("Clients still wait for replies, long after everything was healed.");
     const haveEnded = (): boolean => this.#programs?.waitsFor === undefined;
     if (!(await this.#until(haveEnded, scheduler.nowMs + restMsMax)))
