@@ -12,7 +12,7 @@ import { systemDialer } from "../../src/platform/net/net-connect.ts";
 import { linkService } from "../../src/shards/routing/link-protocol.ts";
 import { Cluster } from "../support/cluster.ts";
 import { runKvorum, startKvorum } from "../support/command-line.ts";
-import { oldRelease, requirePreviousRelease } from "../support/old-release.ts";
+import { oldRelease, previous, requirePreviousRelease } from "../support/old-release.ts";
 import { reserveSubnet } from "../support/subnet.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { until } from "../support/until.ts";
@@ -153,7 +153,8 @@ test(
     const restart = async (id: string, program: string | undefined): Promise<void> => {
       await cluster.stop(id);
       cluster.program = program;
-      cluster.start(id, ...password);
+      // The hold lets a member go back.
+      cluster.start(id, ...password, "--engine-version-max", String(previous.engineVersion));
       for (const each of ids)
         await until(async () => (await send(cluster, each, "current", "SET key value")) === "OK");
     };
