@@ -29,6 +29,7 @@ const events = [
     "snapshot loaded",
     "several results",
     "failed document",
+    "element changed",
     "query waits for an expiry",
   ],
   ...["query before a removal", "query during a sliced write", "write between the slices of a query"],

@@ -13,7 +13,14 @@ import { loadedCopy } from "../engine/snapshot-chunks.ts";
 import { type Arrival, differenceOf } from "./check-reply.ts";
 import { documentsOf } from "./documents.ts";
 import { PlainEvaluation } from "./plain-evaluation.ts";
-import { several, toBuffers, type Words } from "./random-documents.ts";
+import {
+  drawJsonElement,
+  fieldNames,
+  fieldTypes,
+  several,
+  toBuffers,
+  type Words,
+} from "./random-documents.ts";
 import { drawRequest, drawSchema } from "./random-queries.ts";
 import { prefixes, WriteSource } from "./random-writes.ts";
 
@@ -83,6 +90,7 @@ export class SearchModel {
       { weight: 250, run: () => this.#beginQuery() },
       { weight: 60, run: () => this.#passTime() },
       { weight: 40, run: () => this.#batch() },
+      { weight: 40, run: () => this.#changeElement() },
       { weight: 40, run: () => this.#writeIndirectly() },
       { weight: 40, run: () => this.#maintain() },
       { weight: 20, run: () => this.#compareEngines() },
@@ -144,6 +152,29 @@ export class SearchModel {
 
   #fill(): void {
     for (let i = 0; i < 3 * this.#options.keysPerPrefix; i++) this.#write(this.#writes.create());
+  }
+
+  /** Changes one element of an array that the indexes have already read. A vector is an array of its own. */
+  #changeElement(): void {
+    const random = this.#random;
+    const [key, name] = [this.#writes.key("JSON"), random.pick(fieldNames)];
+    const isVector = fieldTypes[name] === "VECTOR";
+    const drawElement = (): string => (isVector ? String(random.below(5)) : drawJsonElement(random, name));
+    const array = isVector ? drawJsonElement(random, name) : `[${several(random, 1, 3, drawElement)}]`;
+    this.#write(["JSON.SET", key, `$.${name}`, array]);
+    this.#compareEngines();
+    const path = `$.${name}[${random.pick([0, -1])}]`;
+    const reply = this.#write(
+      random.pick([
+        ["JSON.SET", key, path, drawElement()],
+        ["JSON.SET", key, path, drawElement()],
+        ["JSON.NUMINCRBY", key, path, "1"],
+        ["JSON.STRAPPEND", key, path, '"s"'],
+        ["JSON.DEL", key, path],
+      ]),
+    );
+    if (show(reply) === "OK") this.#counts.count("element changed");
+    this.#compareEngines();
   }
 
   #fragment(): void {
