@@ -1,9 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { unknownInTime } from "../../src/replica/errors.ts";
 import type { WaitingClients } from "../../src/replica/waiting/waiting-clients.ts";
 import { keysInSlots, ShardedCluster } from "../support/shards.ts";
 import { until } from "../support/until.ts";
+import { lowerLimits } from "../support/with-limits.ts";
 
 const [queue, stream] = keysInSlots(12_000, 16_383, 2) as [string, string];
 
@@ -70,4 +72,23 @@ test("a pop that was blocked for the write timeout continues at another member i
   await producer.call("RPUSH", queue, "job");
   assert.deepEqual(await popped, [queue, "job"]);
   assert.equal(await producer.call("LLEN", queue), 0);
+});
+
+test("a stopping member answers a write that another shard delays beyond the usual wait for clients", async () => {
+  using _limits = lowerLimits({ shutdownMsMax: 50, stopWorkMsMax: 60_000 });
+  await using cluster = await ShardedCluster.start(1, { "write-timeout": "60000" });
+  await cluster.split(0);
+  const node = cluster.nodes.get("n1")!;
+  using client = await cluster.client("n1");
+  using target = await cluster.client("n1.1");
+  assert.equal(await target.call("CLIENT", "PAUSE", 60_000, "WRITE"), "OK");
+  const pushed = client.call("RPUSH", queue, "job").catch(String);
+  await until(() => [...node.server.clients.values()].some(({ state }) => state.routing?.forwarding?.isBusy));
+
+  const stopped = node.stop();
+  await sleep(1_000);
+  assert.equal(await target.call("CLIENT", "UNPAUSE"), "OK");
+  assert.equal(await pushed, 1);
+  await stopped;
+  assert.equal(await target.call("LLEN", queue), 1);
 });
