@@ -1,11 +1,5 @@
 import { execFileSync } from "node:child_process";
 
-/** Returns the paths of the files that were added, changed or deleted since `revision`, whether committed or not. */
-export function changedFiles(root: string, revision: string): string[] {
-  const tracked = git(root, "diff", "--name-only", "--no-renames", commitOf(root, revision)).split("\n");
-  return [...tracked.filter(Boolean), ...untrackedFiles(root)];
-}
-
 /** Returns, for each file with new or changed lines since `revision`, a function that tests a line's number. */
 export function changedLines(root: string, revision: string): Map<string, (line: number) => boolean> {
   const options = ["--unified=0", "--find-renames", "--no-prefix", "--no-color", "--no-ext-diff"];

@@ -1,7 +1,7 @@
 import { availableParallelism } from "node:os";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { exclusiveFiles, listNames, listOf, processOf, testNames } from "../test/lists.ts";
+import { exclusiveFiles, isSlow, listNames, listOf, processOf, testNames } from "../test/lists.ts";
 import { TestDurations } from "./test-durations.ts";
 import { TestProcess } from "./test-process.ts";
 import { FileReport, summarize } from "./test-report.ts";
@@ -74,7 +74,7 @@ function refuse(message: string): never {
 function isSelected(name: string): boolean {
   if (words.length > 0 && !words.some((word) => name.includes(word))) return false;
   if (options.group !== undefined) return listOf(name) === options.group;
-  if (options.slow) return listOf(name) !== "quick";
+  if (options.slow) return isSlow(name);
   return options.all || words.length > 0 || listOf(name) === "quick";
 }
 

@@ -3,12 +3,13 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { TestDurations } from "../scripts/test-durations.ts";
+import { TestDurations, type Usage } from "../scripts/test-durations.ts";
 import { longestFirst, runWithinCores, weightOf } from "../scripts/test-scheduler.ts";
-import { exclusiveFiles, listOf, quickProcesses, slowLists, testNames } from "./lists.ts";
+import { exclusiveFiles, listOf, processOf, sharedProcesses, slowLists, testNames } from "./lists.ts";
 
 const root = join(import.meta.dirname, "../..");
 const names = testNames(join(root, "dist"));
+const durations = new TestDurations(join(root, "scripts/test-durations.json"), names.map(processOf));
 
 test("every test file is in a list", () => {
   const folders = ["bench", "bin", "dashboard", "deploy", "examples", "scripts", "sim", "src", "test"];
@@ -26,17 +27,26 @@ test("every test file is in a list", () => {
 });
 
 test("every prefix selects a file for its list", () => {
-  for (const [list, prefixes] of Object.entries({ ...slowLists, quick: quickProcesses }))
+  for (const [list, prefixes] of Object.entries(slowLists))
     for (const prefix of prefixes)
       assert.ok(
         names.some((name) => name.startsWith(prefix) && listOf(name) === list),
         prefix,
       );
+  for (const prefix of sharedProcesses) assert.ok(names.map(processOf).includes(prefix), prefix);
   for (const name of exclusiveFiles) assert.ok(names.includes(name), name);
 });
 
+test("no process is recorded with more than two minutes of elapsed time or CPU time", () => {
+  const isTooLong = ({ seconds, cores }: Usage) => seconds * Math.max(1, cores) > 120;
+  assert.deepEqual(
+    [...new Set(names.map(processOf))].filter((name) => isTooLong(durations.of(name))),
+    [],
+    "split these files, or leave their larger sizes to --long",
+  );
+});
+
 test("the recorded durations of each group fit into 20 minutes on two cores", () => {
-  const durations = new TestDurations(join(root, "scripts/test-durations.json"), names);
   for (const list of Object.keys(slowLists)) {
     const jobs = names.filter((name) => listOf(name) === list).map((name) => durations.of(name));
     const minutes = jobs.reduce((sum, job) => sum + job.seconds * weightOf(job, 2), 0) / 2 / 60;

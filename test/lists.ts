@@ -3,7 +3,7 @@ import { join, sep } from "node:path";
 
 /**
  * The lists of slow test files, as path prefixes. A file belongs to the list with its longest prefix. `.ci/run`
- * runs the quick files and the list `ci`, and `.ci/run NAME` runs one of the other groups.
+ * runs the list `ci`, and `.ci/run NAME` runs one of the other groups.
  */
 export const slowLists: Readonly<Record<string, readonly string[]>> = {
   ci: [
@@ -65,18 +65,14 @@ export const slowLists: Readonly<Record<string, readonly string[]>> = {
     // Earlier releases
     "test/client/bundles.",
     "test/releases/handover/short.",
-    "test/releases/recorded/",
-    "test/releases/runbook/short.",
+    "test/releases/recorded/each-release.",
     // The package, real processes and clients, and a browser
-    "test/affected.",
     "test/cli/dump-log.",
     "test/clients/failover.",
     "test/cluster/leader-death.",
     "test/http/dashboard-renames.",
-    "test/mutation/",
     "test/names/lookup.",
     "test/package.",
-    "test/runner.",
     "test/runtimes/npm-start.",
     // The other promises of the README, which test/essentials/README.md lists
     "test/applications/bullmq.",
@@ -93,6 +89,7 @@ export const slowLists: Readonly<Record<string, readonly string[]>> = {
     "test/migrate/runbook.",
     "test/rest/stop.",
     "test/runtimes/readme.",
+    "test/search/model.",
     "test/sentinel/clients.",
     "test/server/transaction-sequences.",
     "test/shards/etcd.",
@@ -120,8 +117,10 @@ export const slowLists: Readonly<Record<string, readonly string[]>> = {
     "test/cli/",
     "test/http/",
     "test/image/",
+    "test/mutation/",
     "test/rest/nginx.",
     "test/rest/rolling-restarts.",
+    "test/runner.",
     "test/settings/",
   ],
   planted: ["sim/mutants/"],
@@ -138,13 +137,19 @@ export const slowLists: Readonly<Record<string, readonly string[]>> = {
   simulator: ["sim/"],
 };
 
-export const listNames: readonly string[] = ["quick", ...Object.keys(slowLists)];
+/** The files here that are not slow form the list `quick`, which `npm test` runs. The others form `integration`. */
+const quickFolders: readonly string[] = ["src/", "test/essentials/"];
+
+/** The lists that `.ci/run` always runs. */
+export const fixedLists: readonly string[] = ["quick", "integration", "ci"];
+
+export const listNames: readonly string[] = [...new Set([...fixedLists, ...Object.keys(slowLists)])];
 
 /**
- * Quick files with the same longest prefix share a process, because most take less time than loading their
- * modules. A file that changes its process or uses top-level `await` needs a prefix of its own.
+ * Files that are not slow share a process if they have the same longest prefix, because most take less time than
+ * loading their modules. A file that changes its process or uses top-level `await` needs a prefix of its own.
  */
-export const quickProcesses: readonly string[] = [
+export const sharedProcesses: readonly string[] = [
   "bench/",
   "sim/",
   "src/",
@@ -152,6 +157,7 @@ export const quickProcesses: readonly string[] = [
   "src/platform/",
   "test/",
   "test/client/",
+  "test/essentials/",
   "test/etcd/",
   "test/replica/",
   "test/scripts/",
@@ -180,17 +186,17 @@ export function testNames(dist: string): string[] {
 
 /** Returns the name of the list that a test file belongs to. */
 export function listOf(name: string): string | undefined {
-  if (!isSlow(name)) return "quick";
+  if (!isSlow(name)) return quickFolders.some((folder) => name.startsWith(folder)) ? "quick" : "integration";
   const prefix = longestPrefix(Object.values(slowLists).flat(), name);
   return Object.keys(slowLists).find((list) => slowLists[list]!.includes(prefix));
 }
 
 /** Returns the name of the process that runs a test file. */
 export function processOf(name: string): string {
-  return isSlow(name) ? name : longestPrefix(quickProcesses, name);
+  return isSlow(name) ? name : longestPrefix(sharedProcesses, name);
 }
 
-function isSlow(name: string): boolean {
+export function isSlow(name: string): boolean {
   return name.endsWith(".slow.test.ts");
 }
 

@@ -12,7 +12,7 @@ import { until } from "./support/until.ts";
 const runner = join(import.meta.dirname, "../scripts/test.js");
 
 /**
- * Lets the runner loose on made-up test files; what it says and how it ends is the result. A name without a folder is one of test/.
+ * Lets the runner loose on made-up test files; what it says and how it ends is the result. A name without a folder is one of src/.
  */
 function runOn(
   files: Readonly<Record<string, string>>,
@@ -26,7 +26,7 @@ function runOn(
   try {
     writeFileSync(join(folder, "package.json"), '{ "type": "commonjs" }');
     for (const [name, text] of Object.entries(files)) {
-      const path = join(folder, name.includes("/") ? name : `test/${name}`);
+      const path = join(folder, name.includes("/") ? name : `src/${name}`);
       mkdirSync(dirname(path), { recursive: true });
       writeFileSync(
         `${path}.test.js`,
@@ -60,7 +60,7 @@ test("a failure is reported once, with file, name and error", () => {
     fails:
       "describe('suite', () => { test('adds', () => { throw new Error('not five'); }); test('fine', () => {}); });",
   });
-  assert.ok(lines.includes("FAILED test/fails.test.ts › suite › adds"), lines.join("\n"));
+  assert.ok(lines.includes("FAILED src/fails.test.ts › suite › adds"), lines.join("\n"));
   assert.ok(lines.some((line) => line.includes("not five")));
   assert.equal(lines.at(-1), "1 passed, 1 failed");
   assert.equal(status, 1);
@@ -81,7 +81,7 @@ test("a skipped test is reported with its reason, and fails a run that requires 
     some: "test('needs it', { skip: 'needs x: apt-get install x' }, () => {}); test('fine', () => {});",
   };
   const lenient = runOn(files);
-  assert.ok(lenient.lines.includes("SKIPPED test/some.test.ts › needs it: needs x: apt-get install x"));
+  assert.ok(lenient.lines.includes("SKIPPED src/some.test.ts › needs it: needs x: apt-get install x"));
   assert.equal(lenient.lines.at(-1), "1 passed, 0 failed, 1 skipped");
   assert.equal(lenient.status, 0);
   const strict = runOn(files, { requireAll: true });
@@ -93,7 +93,7 @@ test("a test that lacks a permission is skipped in every run, and reported", () 
   const some =
     "test('needs it', { skip: 'nobody may mount; x shows it' }, () => {}); test('fine', () => {});";
   const { lines, status } = runOn({ some }, { requireAll: true });
-  assert.ok(lines.includes("SKIPPED test/some.test.ts › needs it: nobody may mount; x shows it"));
+  assert.ok(lines.includes("SKIPPED src/some.test.ts › needs it: nobody may mount; x shows it"));
   assert.equal(lines.at(-1), "1 passed, 0 failed, 1 skipped");
   assert.equal(status, 0);
 });
@@ -110,7 +110,7 @@ test("a file that crashes, leaves early, throws late or holds no test is a failu
   );
   const text = lines.join("\n");
   for (const name of ["crashes", "empty", "late", "leaves"]) {
-    assert.ok(text.includes(`FAILED test/${name}.slow.test.ts`), text);
+    assert.ok(text.includes(`FAILED src/${name}.slow.test.ts`), text);
   }
   assert.ok(text.includes("at the top") && text.includes("too late"), text);
   assert.equal(lines.at(-1), "1 passed, 4 failed");
@@ -120,7 +120,7 @@ test("a file that crashes, leaves early, throws late or holds no test is a failu
 test("a file that hangs is ended, and the test that hangs is named", () => {
   const files = { hangs: "test('waits for ever', () => new Promise(() => setInterval(() => {}, 1000)));" };
   const { status, lines } = runOn(files, { timeoutMs: 4_000 });
-  assert.ok(lines.includes("FAILED test/hangs.test.ts › waits for ever"), lines.join("\n"));
+  assert.ok(lines.includes("FAILED src/hangs.test.ts › waits for ever"), lines.join("\n"));
   assert.ok(lines.some((line) => line.endsWith("no progress and no exit for 4000 ms")));
   assert.equal(lines.at(-1), "0 passed, 1 failed");
   assert.equal(status, 1);
@@ -138,7 +138,7 @@ test("a test that hangs in a shared process is named", () => {
 test("words choose files, and a choice that matches nothing fails", () => {
   const files = { ring: "test('r', () => {});", arena: "test('a', () => {});" };
   assert.deepEqual(runOn(files, { words: ["ring"] }).lines, [
-    "ok test/ring.test.ts (1)",
+    "ok src/ring.test.ts (1)",
     "",
     "1 passed, 0 failed",
   ]);
@@ -149,8 +149,8 @@ test("words choose files, and a choice that matches nothing fails", () => {
 
 test("slow files run when they are asked for, by an option or by a word", () => {
   const files = { ring: "test('r', () => {});", "ring.slow": "test('s', () => {});" };
-  const quick = "ok test/ring.test.ts (1)";
-  const slow = "ok test/ring.slow.test.ts (1)";
+  const quick = "ok src/ring.test.ts (1)";
+  const slow = "ok src/ring.slow.test.ts (1)";
   const ranWith = (...words: string[]) =>
     runOn(files, { words }).lines.filter((line) => line.startsWith("ok"));
   assert.deepEqual(ranWith(), [quick]);
@@ -205,10 +205,10 @@ const onLinux = requireRight(process.platform === "linux", "read /proc here", "r
 test("a file that hangs is killed with its child processes, and other files still run", onLinux, async () => {
   const hangs = `test("passes", () => {});
     console.log("child", require("node:child_process").spawn("sleep", ["600"]).pid);`;
-  const { lines } = runOn({ hangs, "src/other": "test('a', () => {});" }, { timeoutMs: 4_000 });
+  const { lines } = runOn({ hangs, "src/engine/other": "test('a', () => {});" }, { timeoutMs: 4_000 });
   assert.deepEqual(
     lines.filter((line) => line.startsWith("ok")),
-    ["ok src/other.test.ts (1)"],
+    ["ok src/engine/other.test.ts (1)"],
   );
   assert.equal(lines.at(-1), "2 passed, 1 failed");
   const pid = /child (\d+)/.exec(lines.join("\n"))![1];
@@ -219,11 +219,11 @@ test("the usage of each passing process is recorded, even if the run is interrup
   using folder = new TemporaryFolder();
   const table = join(folder.path, "durations.json");
   const kept = {
-    "test/fails.slow.test.ts": { seconds: 500, cores: 0 },
+    "src/fails.slow.test.ts": { seconds: 500, cores: 0 },
     // This weight makes the file wait for all others.
-    "test/interrupts.slow.test.ts": { seconds: 1, cores: 1_000 },
+    "src/interrupts.slow.test.ts": { seconds: 1, cores: 1_000 },
   };
-  writeFileSync(table, JSON.stringify({ ...kept, "test/deleted.slow.test.ts": { seconds: 1, cores: 0 } }));
+  writeFileSync(table, JSON.stringify({ ...kept, "src/deleted.slow.test.ts": { seconds: 1, cores: 0 } }));
   const { lines, status } = runOn(
     {
       "busy.slow": `test("computes in a child", () => {
@@ -234,17 +234,17 @@ test("the usage of each passing process is recorded, even if the run is interrup
     },
     { words: ["--all", "--record", "--durations", table] },
   );
-  assert.match(lines.join("\n"), /FAILED test\/interrupts.slow.test.ts\n +interrupted by SIGTERM/);
+  assert.match(lines.join("\n"), /FAILED src\/interrupts.slow.test.ts\n +interrupted by SIGTERM/);
   assert.equal(status, 1);
-  const { "test/busy.slow.test.ts": busy, ...others } = JSON.parse(readFileSync(table, "utf8"));
+  const { "src/busy.slow.test.ts": busy, ...others } = JSON.parse(readFileSync(table, "utf8"));
   assert.ok(busy.seconds * busy.cores > 0.6);
   assert.deepEqual(others, kept);
 });
 
 test("a group runs its own files, and an unknown group is refused", () => {
-  const names = ["test/backup/quick", "test/backup/s3.slow", "test/backup/model.slow"];
+  const names = ["src/quick", "test/backup/other", "test/backup/s3.slow", "test/backup/model.slow"];
   const files = Object.fromEntries(names.map((name) => [name, "test('t', () => {});"]));
-  for (const [i, group] of ["quick", "backups", "ci"].entries())
+  for (const [i, group] of ["quick", "integration", "backups", "ci"].entries())
     assert.deepEqual(runOn(files, { words: ["--group", group] }).lines, [
       `ok ${names[i]}.test.ts (1)`,
       "",

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
 import { fixedLimitsWithin } from "../../src/engine/replicated-limits.ts";
-import { listOf } from "../lists.ts";
+import { fixedLists, listOf } from "../lists.ts";
 
 const root = join(import.meta.dirname, "../../..");
 const read = (path: string): string => readFileSync(join(root, path), "utf8");
@@ -34,9 +34,9 @@ test("the table of promises quotes the README, and each of its features and limi
   );
 });
 
-test("the tests of each promise exist, and are quick or in the list ci", () => {
+test("the tests of each promise exist, and .ci/run always runs them", () => {
   const isFixed = (name: string): boolean =>
-    existsSync(join(root, name)) && ["quick", "ci"].includes(listOf(name)!);
+    existsSync(join(root, name)) && fixedLists.includes(listOf(name)!);
   assert.deepEqual(
     rows.flatMap(({ files }) => files.filter((name) => !isFixed(name))),
     [],

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { Command, InvalidArgumentError } from "commander";
 import { TestDurations, type Usage } from "../../scripts/test-durations.ts";
 import { longestFirst, runWithinCores } from "../../scripts/test-scheduler.ts";
-import { listOf, processOf, testNames } from "../lists.ts";
+import { fixedLists, isSlow, listOf, processOf, testNames } from "../lists.ts";
 import { BuildCopy } from "./build-copy.ts";
 import { drawMutants, type Mutant } from "./draw.ts";
 import { Search } from "./search.ts";
@@ -84,12 +84,12 @@ function selectJobs(): Job[] {
   const all = testNames(join(root, "dist"));
   const durations = new TestDurations(join(root, "scripts/test-durations.json"), all.map(processOf));
   const selected = all.filter(
-    (name) => options.tests?.some((word) => name.includes(word)) ?? ["quick", "ci"].includes(listOf(name)!),
+    (name) => options.tests?.some((word) => name.includes(word)) ?? fixedLists.includes(listOf(name)!),
   );
   if (selected.length === 0) command.error(`error: no test file matches: ${options.tests!.join(" ")}`);
   const jobs = [...new Set(selected.map(processOf))].map((name): Job => {
     const files = selected.filter((file) => processOf(file) === name);
-    return { ...durations.of(name), files, isQuick: listOf(files[0]!) === "quick" };
+    return { ...durations.of(name), files, isQuick: !isSlow(files[0]!) };
   });
   const slow = jobs
     .filter(({ isQuick }) => !isQuick)

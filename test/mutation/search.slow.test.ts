@@ -3,7 +3,6 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
-import { changedFiles } from "../../scripts/changes.ts";
 import { requireProgram } from "../support/programs.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { drawMutants } from "./draw.ts";
@@ -44,10 +43,6 @@ test("mutants are drawn only from the changed lines of src", requireProgram("git
   assert.ok(["2", "3", "4"].some((seed) => idsOf(seed).join() !== ids.join()));
   write(root, { "src/a.ts": "// A comment moves all lines.\na();\nd();\nd();\nc();\n" });
   assert.deepEqual(idsOf("1"), ids);
-  assert.deepEqual(changedFiles(root, "HEAD").sort(), [
-    ...["sim/b.ts", "src/a.ts", "src/deleted.ts", "src/moved.ts"],
-    ...["src/new.test.ts", "src/new.ts", "src/renamed.ts"],
-  ]);
   assert.throws(() => drawMutants(root, "src", "1"), /"src" is not a commit/);
 });
 
