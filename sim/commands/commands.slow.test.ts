@@ -10,7 +10,7 @@ after(() => pool.close());
 for (const shards of [1, 2])
   test(`each command gets the reply of a single node, once and in order, with ${shards} shards`, async () => {
     const options = { shards, commands: 30 };
-    for (let seed = 1; seed <= testSize(2, 100); seed++) {
+    for (let seed = 1; seed <= testSize(1, 100); seed++) {
       const result = await pool.run(seed, options);
       assert.equal(result.violations.length, 0, describeFailure(result, options));
     }

@@ -1,16 +1,20 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import type { RunOptions } from "../run/options.ts";
 import { readCatches } from "./catches.ts";
 import { describeOutcome, Hunter, type Outcome } from "./hunt.ts";
 import { mutantsFoundBy } from "./index.ts";
+import { scenarios } from "./scenarios/index.ts";
 
 /** The number of schedules that a test tries, starting with the recorded one. */
 const schedulesMax = 50;
 
-/** Declares a test for each bug that has one of these scenarios. */
-export function testCatches(scenarios: Readonly<Record<string, RunOptions>>): void {
-  const catches = Object.entries(readCatches()).filter(([, { scenario }]) => scenario in scenarios);
+/** The number of files in the folder "catches". They share the scenarios, so that none takes long. */
+const parts = 6;
+
+/** Declares a test for each bug whose scenario belongs to a part, from 1 to `parts`. */
+export function testCatches(part: number): void {
+  const own = Object.keys(scenarios).filter((_, at) => at % parts === part - 1);
+  const catches = Object.entries(readCatches()).filter(([, { scenario }]) => own.includes(scenario));
   const hunter = new Hunter(mutantsFoundBy("simulator"));
   const traceHash = async (): Promise<string> => {
     const result = await hunter.run(1, scenarios[catches[0]![1].scenario]!);

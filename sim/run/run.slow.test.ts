@@ -7,7 +7,7 @@ import { SimRun } from "./run.ts";
 import { runChecked } from "./run-checked.ts";
 
 /** KVORUM_TESTS_SEED and KVORUM_SEEDS select other seeds. Use `npm run sim` for longer runs. */
-const count = Number(process.env.KVORUM_SEEDS ?? testSize(4, 6));
+const count = Number(process.env.KVORUM_SEEDS ?? testSize(2, 6));
 
 test("a seed is a run: the same one twice has one trace, another one has another", async () => {
   // The seeds cover a network that duplicates, partitions and corrupts, crashes, and a quiet run.

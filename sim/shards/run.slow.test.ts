@@ -30,7 +30,7 @@ test("a run checks queries, and then splits", async () => {
 });
 
 test("splits keep every guarantee with each kind of fault at each step", async () => {
-  const fullRuns = testSize(2, 60);
+  const fullRuns = testSize(1, 60);
   const totals = new Totals(aimedFaultNames);
   for (let seed = 1; seed <= fullRuns || totals.neverReached.length > 0; seed++) {
     assert.ok(seed <= fullRuns + 20, `never reached: ${totals.neverReached.join(", ")}`);

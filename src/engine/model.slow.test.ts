@@ -2,12 +2,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Pair, play, steps } from "../../test/support/engine/steps.ts";
 import { fc } from "../../test/support/fast-check.ts";
+import { testSize } from "../../test/support/test-size.ts";
 
 test("the engine's replies and state match one Map per database over long random histories", () => {
   const history = fc.array(steps, { minLength: 50, maxLength: 400, size: "max" });
   fc.assert(
     fc.property(history, (taken) => play(new Pair(), taken)),
-    { numRuns: 25, interruptAfterTimeLimit: 100_000 },
+    { numRuns: testSize(12, 25), interruptAfterTimeLimit: 100_000 },
   );
 });
 
@@ -15,7 +16,7 @@ test("the engine also matches the Maps in its first version, which old clusters 
   const history = fc.array(steps, { minLength: 50, maxLength: 400, size: "max" });
   fc.assert(
     fc.property(history, (taken) => play(new Pair(1), taken)),
-    { numRuns: 10, interruptAfterTimeLimit: 100_000 },
+    { numRuns: testSize(4, 10), interruptAfterTimeLimit: 100_000 },
   );
 });
 
@@ -31,6 +32,6 @@ test("the engine agrees with the Maps while the records of sparse pages are move
       assert.ok(arena.residentBytes - arena.usedBytes < 9.5e6, "pages were given back");
       play(pair, taken);
     }),
-    { numRuns: 4, interruptAfterTimeLimit: 60_000 },
+    { numRuns: testSize(2, 4), interruptAfterTimeLimit: 60_000 },
   );
 });

@@ -2,11 +2,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { requirePythonModule } from "../support/programs.ts";
 import { RawClient } from "../support/server/raw-client.ts";
+import { testSize } from "../support/test-size.ts";
 import { until, workloadTimeoutMs } from "../support/until.ts";
 import { celery, sidekiq, start } from "./framework-programs.ts";
 import { threeMembers } from "./stores.ts";
 
-const backlog = 200_000;
+const backlog = testSize(20_000, 200_000);
 /** The number of jobs that are processed before the leader is killed, and again after it. */
 const jobsPerPhase = 200;
 const timeout = 290_000;

@@ -10,6 +10,7 @@ import { SmallFileSystem } from "../support/disk/small-file-system.ts";
 import { requireRight } from "../support/programs.ts";
 import type { RawClient } from "../support/server/raw-client.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
+import { variantsOf } from "../support/test-size.ts";
 import { until } from "../support/until.ts";
 
 /* Each fault, what `kvorum status` says about it, and its remedy from docs/operations/troubleshooting.md. */
@@ -243,12 +244,10 @@ const faults: Readonly<Record<string, Fault>> = {
 };
 
 describe("kvorum status names the cause until the remedy is complete", mounted, () => {
-  for (const [
-    name,
-    { begin, problems, mayStop, mayFail = mayStop, remedy, remaining = /^$/ },
-  ] of Object.entries(faults))
-    for (const role of ["leader", "follower"])
+  for (const [at, [name, fault]] of Object.entries(faults).entries())
+    for (const role of variantsOf(at, ["leader", "follower"]))
       test(`${name} at the ${role}`, async () => {
+        const { begin, problems, mayStop, mayFail = mayStop, remedy, remaining = /^$/ } = fault;
         await using site = new Site(ids);
         using _folder = site.folder;
         await site.open();

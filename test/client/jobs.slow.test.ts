@@ -18,8 +18,8 @@ function spawnWorker(addresses: readonly string[], options: WorkerOptions): Runn
   return new Running(process.execPath, args, { runMsMax: 600_000 });
 }
 
-test("10,000 jobs survive killed workers and leaders, and each finishing write happens once", async () => {
-  const [total, rounds] = [10_000, testSize(2, 10)];
+test("jobs survive killed workers and leaders, and each finishing write happens once", async () => {
+  const [total, rounds] = testSize([3_000, 2], [10_000, 10]);
   const ids = ["n1", "n2", "n3"];
   await using cluster = await Cluster.start(...ids);
   const addresses = ids.map((id) => cluster.clientsOf(id));

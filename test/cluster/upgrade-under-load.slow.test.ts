@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { Etcd3 } from "etcd3";
 import { KvClient } from "../../src/client/api/client.ts";
 import { engineVersionMax } from "../../src/engine/version.ts";
@@ -98,7 +99,7 @@ async function upgradeUnderLoad(t: TestContext): Promise<void> {
   let rounds = 0;
   let isWriting = true;
   const writing = (async () => {
-    for (; isWriting; rounds++)
+    for (; isWriting; rounds++, await sleep(50))
       for (const [name, ...args] of writes(rounds + 1, sha))
         assert.deepEqual(await client.call(name!, ...args), await reference.call(name!, ...args), name);
   })();

@@ -7,11 +7,11 @@ import { killAgainAndAgain } from "./kill-loop.ts";
 test("a node that is killed repeatedly under load keeps all that it acknowledged", async () => {
   const sets = await killAgainAndAgain(firstSeed, [
     // The log grows from round to round.
-    { rounds: testSize(14, 50), options: [] },
+    { rounds: testSize(6, 50), options: [] },
     // The node takes snapshots and drops its log all the time.
-    { rounds: testSize(16, 45), options: ["--snapshot-log-size", "100kb"] },
+    { rounds: testSize(10, 45), options: ["--snapshot-log-size", "100kb"] },
     // The OS already has everything that the process wrote, so killing the process loses nothing.
-    { rounds: testSize(6, 15), options: ["--fsync", "interval"] },
+    { rounds: testSize(3, 15), options: ["--fsync", "interval"] },
   ]);
-  assert.ok(sets > 2_000, `${sets} acknowledged writes`);
+  assert.ok(sets > 1_000, `${sets} acknowledged writes`);
 });

@@ -4,6 +4,7 @@ import { limits } from "../../src/base/limits.ts";
 import type { Draft, Message } from "../../src/etcd/messages/schema.ts";
 import { countedMs, countedMsOf, longestTurnMs } from "../support/counted-time/index.ts";
 import type { EngineClient } from "../support/engine/harness.ts";
+import { testSize } from "../support/test-size.ts";
 
 // These modules load later, so that their work is counted.
 const { ReplyWriter } = await import("../../src/protocol/reply-writer.ts");
@@ -22,8 +23,8 @@ const { until } = await import("../support/until.ts");
 
 /** While a node works for one client, all others wait. */
 const pauseMsMax = 10;
-const keys = 1_000_000;
-const leases = 100_000;
+const keys = testSize(200_000, 1_000_000);
+const leases = testSize(30_000, 100_000);
 const pageKeys = 1_000;
 /** The value of DELETE in etcd's enum EventType. */
 const deleteEvent = 1;
@@ -108,7 +109,7 @@ async function deleteAll({ engine }: EngineClient): Promise<void> {
   equal(received, count);
 }
 
-test("a million keys under one prefix are listed in pages and deleted, which never stalls the node", async () => {
+test("many keys under one prefix are listed in pages and deleted, which never stalls the node", async () => {
   const client = newestClient();
   for (let from = 0; from < keys; from += pageKeys) {
     const pairs = Array.from({ length: pageKeys }, (_, i) => [keyOf(from + i), "value"]).flat();
@@ -125,7 +126,7 @@ test("a million keys under one prefix are listed in pages and deleted, which nev
   const { revision } = client.engine;
   equal(range(client, { ...all, limit: 1n }).count, BigInt(keys));
   const first = range(client, { ...all, limit: BigInt(pageKeys) });
-  for (let i = 0; i < 50_000; i++) client.run("SET", keyOf((i * 97) % (2 * keys)), "new");
+  for (let i = 0; i < keys / 20; i++) client.run("SET", keyOf((i * 97) % (2 * keys)), "new");
   const next = { ...all, key: Buffer.concat([first.kvs.at(-1)!.key, Buffer.from([0])]) };
   equal(range(client, { ...next, limit: 1n, revision: BigInt(revision) }).count, BigInt(keys - pageKeys));
   const thenMs = listAll(client, revision);

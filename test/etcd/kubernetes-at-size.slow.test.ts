@@ -8,6 +8,7 @@ import { Cluster } from "../support/cluster.ts";
 import { Running } from "../support/command-line.ts";
 import { endpoint, endpoints, ids } from "../support/etcd/members.ts";
 import { findProgram } from "../support/programs.ts";
+import { testSize } from "../support/test-size.ts";
 import { until, workloadTimeoutMs } from "../support/until.ts";
 import { type Answer, ApiServer, apiServer } from "./api-server.ts";
 
@@ -15,8 +16,8 @@ const maps = "/api/v1/namespaces/default/configmaps";
 const secrets = "/api/v1/namespaces/default/secrets";
 const deployments = "/apis/apps/v1/namespaces/default/deployments";
 const pods = "/api/v1/namespaces/default/pods";
-/** With four ConfigMaps for each Secret, there are 10,000 objects and 200 MB of Secrets. */
-const secretCount = 2_000;
+/** With four ConfigMaps for each Secret, the long run has 10,000 objects and 200 MB of Secrets. */
+const secretCount = testSize(400, 2_000);
 const mapsPerSecret = 4;
 const secretValue = randomBytes(100_000).toString("base64");
 const labels = { app: "shop" };
@@ -165,7 +166,7 @@ async function startControllers(server: ApiServer) {
 }
 
 test(
-  "Kubernetes keeps 200 MB beside a full cache, through a leader kill and restarts",
+  `Kubernetes keeps ${secretCount / 10} MB beside a full cache, through a leader kill and restarts`,
   apiServer,
   async () => {
     await using cluster = new Cluster(ids);

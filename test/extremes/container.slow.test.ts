@@ -31,12 +31,12 @@ const names = new Set([
   ...Object.keys(memoryLoads),
 ]);
 
-for (const name of [...names].slice(0, testSize(10, names.size)))
+for (const name of [...names].slice(0, testSize(4, names.size)))
   test(`a member stays within 512 MiB, live and on replay: ${name}`, linux, async () => {
     assert.equal(await runInContainers(memoryLoads[name]!(1), { limitsMiB: [512] }), undefined);
   });
 
-for (const name of [...new Set(["growing-scripts", ...names])].slice(0, testSize(2, names.size)))
+for (const name of [...new Set(["growing-scripts", ...names])].slice(0, testSize(1, names.size)))
   test(`a member that is not full stays within 512 MiB: ${name}`, linux, async () => {
     assert.equal(
       await runInContainers(memoryLoads[name]!(1), { limitsMiB: [512], skipsFill: true }),

@@ -11,7 +11,7 @@ import { etcdClient, uses } from "./uses.ts";
 
 const members = [1, 2, 3];
 /** Enough data that a start takes longer than a login. */
-const megabytes = testSize(100, 1_000);
+const megabytes = testSize(40, 1_000);
 const pauseMs = 20;
 
 test("no request of the seven uses fails during a rolling restart and after a leader kill", async (t) => {

@@ -5,6 +5,7 @@ import { Chance } from "../support/chance.ts";
 import { Cluster } from "../support/cluster.ts";
 import type { RawClient } from "../support/server/raw-client.ts";
 import { keysInSlots, ShardedCluster } from "../support/shards.ts";
+import { testSize } from "../support/test-size.ts";
 import { until } from "../support/until.ts";
 
 const ids = ["n1", "n2", "n3"];
@@ -71,7 +72,7 @@ test("a script sees a subscription at its member immediately, while other member
   using listener = await cluster.client("n1");
   using client = await cluster.client("n1");
   const count = "return redis.call('PUBSUB', 'NUMSUB', 'news')[2]";
-  for (let round = 0; round < 100; round++) {
+  for (let round = 0; round < testSize(30, 100); round++) {
     await listener.call("SUBSCRIBE", "news");
     // A large call is replicated in several entries.
     assert.equal(await client.call("EVAL", count, "0", "x".repeat(round === 0 ? 5e6 : 0)), 1);
@@ -89,7 +90,7 @@ test("a client that unsubscribes after the publisher's reply gets the message fi
   using publisher = await cluster.client("n1");
   for (const prefix of ["", "p", "s"])
     for (const script of [[], ["EVAL", "return redis.call(unpack(ARGV))", "0"]])
-      for (let round = 0; round < 30; round++) {
+      for (let round = 0; round < testSize(10, 30); round++) {
         await listener.call(`${prefix}subscribe`, "news");
         await publisher.call(...script, prefix === "s" ? "SPUBLISH" : "PUBLISH", "news", "hello");
         const first = (await listener.call(`${prefix}unsubscribe`, "news")) as string[];
@@ -218,7 +219,7 @@ test("the messages of each connection arrive in order, in any mix of commands", 
   await cluster.leader("n1");
   const listeners = await Promise.all(ids.map((id) => cluster.client(id)));
   for (const listener of listeners) await listener.call("SUBSCRIBE", ...ids).then(() => listener.replies(2));
-  const [rounds, perRound] = [150, 8];
+  const [rounds, perRound] = [testSize(50, 150), 8];
   const publishAll = async (id: string, seed: number): Promise<void> => {
     using client = await cluster.client(id);
     const chance = new Chance(seed);

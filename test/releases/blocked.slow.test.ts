@@ -4,6 +4,7 @@ import { Side } from "../differential/waiting.ts";
 import { generate, type Step } from "../differential/waiting-steps.ts";
 import { Chance } from "../support/chance.ts";
 import { redis, startRedis } from "../support/redis-server.ts";
+import { testSize } from "../support/test-size.ts";
 import { Comparison, type Program } from "./comparison.ts";
 import { requireServers, startServers } from "./servers.ts";
 
@@ -50,7 +51,7 @@ function blockingProgram(steps: readonly Step[]): Program {
 test("blocked clients keep the results of the previous release", requireServers(redis), async (t) => {
   await using servers = await startServers(startRedis, { ids: ["n1", "n2", "n3"] });
   const comparison = new Comparison();
-  for (let seed = 1; seed <= 4; seed++) {
+  for (let seed = 1; seed <= testSize(1, 4); seed++) {
     const steps = generate(seed, "news");
     await t.test(`seed ${seed}`, () => comparison.run(servers, blockingProgram(steps)));
     await t.test(`seed ${seed}, with commands pipelined after pushes`, () =>

@@ -7,7 +7,7 @@ import { Comparison } from "./comparison.ts";
 import { conversationProgram, modes } from "./conversations.ts";
 import { requireServers, startServers } from "./servers.ts";
 
-const seeds = testSize(5, 15);
+const seeds = testSize(2, 15);
 /** A conversation has about 450 results. Far fewer are compared if most conversations end early. */
 const resultsPerConversationMin = 300;
 

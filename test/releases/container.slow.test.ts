@@ -9,6 +9,7 @@ import { containerHeapOptions } from "../support/container-heap.ts";
 import { procfs } from "../support/programs.ts";
 import { redis8, startRedis8 } from "../support/redis-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
+import { testSize } from "../support/test-size.ts";
 import { Comparison, type Program } from "./comparison.ts";
 import { conversationProgram, modes } from "./conversations.ts";
 import { type LargeProgram, largePrograms } from "./large-programs.ts";
@@ -64,7 +65,7 @@ test("generated commands keep the results of the previous release in 512 MiB", n
   await using servers = await startInContainers();
   const comparison = new Comparison();
   for (const [name, mode] of Object.entries(modes))
-    for (let seed = 101; seed <= 105; seed++)
+    for (let seed = 101; seed <= testSize(101, 105); seed++)
       await t.test(`seed ${seed}, ${name}`, () =>
         comparison.run(servers, conversationProgram(generate(seed), mode)),
       );

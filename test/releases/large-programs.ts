@@ -2,6 +2,7 @@ import type { RequestArgument } from "../../src/protocol/request-encoder.ts";
 import { finishDump } from "../../src/rdb/dump.ts";
 import { Output } from "../../src/rdb/output.ts";
 import { ValueWriter } from "../../src/rdb/write-value.ts";
+import { variantsOf } from "../support/test-size.ts";
 
 type Command = readonly RequestArgument[];
 
@@ -47,7 +48,7 @@ function restoreList(count: number, elementBytes: number): Command {
   return ["RESTORE", "list", 0, finishDump(out, 9)];
 }
 
-/** Each of these runs as a script and as a transaction. */
+/** These run as scripts and as transactions. */
 const bulkWrites: Readonly<Record<string, (repeat: Repeat) => Iterable<readonly Command[]>>> = {
   "creates 400,000 keys": (repeat) => [...repeat("SET seat:# free", 400_000), send("DBSIZE", "GET seat:7")],
   "pushes 600,000 elements": (repeat) => [...repeat("RPUSH list #", 600_000), send("LLEN list")],
@@ -60,8 +61,11 @@ const bulkWrites: Readonly<Record<string, (repeat: Repeat) => Iterable<readonly 
 
 export const largePrograms: Readonly<Record<string, LargeProgram>> = {
   ...Object.fromEntries(
-    Object.entries(atomically).flatMap(([subject, repeat]) =>
-      Object.entries(bulkWrites).map(([action, write]) => [`${subject} ${action}`, () => write(repeat)]),
+    Object.entries(bulkWrites).flatMap(([action, write], at) =>
+      variantsOf(at, Object.entries(atomically)).map(([subject, repeat]) => [
+        `${subject} ${action}`,
+        () => write(repeat),
+      ]),
     ),
   ),
   "a script writes 100 MB": () => [[loop(`SET page:# ${kilobyte}`, 1, 100_000)], send("DBSIZE")],

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { formatAddress } from "../../src/base/address.ts";
 import { KvClient } from "../../src/client/api/client.ts";
 import { engineVersionMax } from "../../src/engine/version.ts";
@@ -42,7 +43,7 @@ class Load {
 
   async #write(): Promise<void> {
     const client = this.#client;
-    for (; this.#isRunning; this.rounds++) {
+    for (; this.#isRunning; this.rounds++, await sleep(50)) {
       const round = this.rounds + 1;
       for (const tag of tags) {
         const replies = await Promise.all([
@@ -133,6 +134,7 @@ for (const shards of [0, 2])
           await cluster.startMachine(id, shards, options).sees(/serves on/);
           await cluster.until(
             async () => (await cluster.run("status", "--check", "availability")).code === 0,
+            500,
           );
         });
       };
@@ -152,7 +154,7 @@ for (const shards of [0, 2])
         });
 
       await t.test("status shows the hold, and passes its check", async () => {
-        await cluster.until(async () => (await cluster.run("status", "--check")).code === 0);
+        await cluster.until(async () => (await cluster.run("status", "--check")).code === 0, 500);
         const { engineVersion, canRollBack, members } = (await status()).engineVersionHold;
         assert.deepEqual([engineVersion, canRollBack], [previous.engineVersion, true]);
         assert.equal(members.length, 3 * Math.max(1, shards));

@@ -10,6 +10,7 @@ import { Running, runKvorum } from "../support/command-line.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { reserveSubnet } from "../support/subnet.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
+import { testSize } from "../support/test-size.ts";
 import { password, RestCluster } from "./rest-cluster.ts";
 import { clientOptions, limiterOptions, useLibraries } from "./use-libraries.ts";
 
@@ -17,9 +18,11 @@ import { clientOptions, limiterOptions, useLibraries } from "./use-libraries.ts"
 
 for (const [name, shards, ...args] of [
   ["three members", 0],
-  ["three members with redirect moved", 0, "--redirect", "moved"],
-  ["two shards", 2],
   ["two shards with redirect moved", 2, "--redirect", "moved"],
+  ...testSize([], [
+    ["three members with redirect moved", 0, "--redirect", "moved"],
+    ["two shards", 2],
+  ] as const),
 ] as const)
   describe(name, () => {
     let cluster: RestCluster;

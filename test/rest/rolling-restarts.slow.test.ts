@@ -10,6 +10,7 @@ import { Nginx, nginx } from "../support/nginx.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { ShardedProcesses } from "../support/sharded-processes.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
+import { testSize } from "../support/test-size.ts";
 import { until, workloadTimeoutMs } from "../support/until.ts";
 
 /** Applications behind a real nginx with deploy/nginx.conf. */
@@ -19,7 +20,13 @@ const restPort = 8079;
 
 for (const { name, rounds, keys, shards, scheme } of [
   { name: "two shards without TLS", rounds: 1, keys: 10_000, shards: 2, scheme: "http" },
-  { name: "a million keys with TLS", rounds: 10, keys: 1_000_000, shards: 0, scheme: "https" },
+  {
+    name: "no shards with TLS",
+    rounds: testSize(1, 10),
+    keys: testSize(50_000, 1_000_000),
+    shards: 0,
+    scheme: "https",
+  },
 ] as const)
   test(`rolling restarts under load cause no error and no repeated write: ${name}`, nginx, async (t) => {
     using certificates = new TemporaryFolder();

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { introducedIn } from "../../src/engine/version.ts";
 import { previous, requirePreviousRelease } from "../support/old-release.ts";
+import { testSize } from "../support/test-size.ts";
 import { currentBuild } from "../transcripts/engine/build.ts";
 import { loadBuild } from "../transcripts/engine/release-build.ts";
 import { releasedVersions } from "../transcripts/engine/transcript.ts";
@@ -31,7 +32,9 @@ async function loadEngines(): Promise<(version: number, words: readonly string[]
 }
 
 // Each release has passed this comparison with the one before it. The first release has no scripts.
-for (const version of releasedVersions.slice(1))
+const versions = releasedVersions.slice(1);
+
+for (const version of testSize([versions[0]!, versions.at(-1)!], versions))
   test(
     `scripts of engine version ${version} give the replies and take the steps that they did`,
     needsRelease,

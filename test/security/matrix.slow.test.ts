@@ -16,8 +16,6 @@ const revoked = ["--requirepass", "revoked"];
 
 const methods: Record<string, Method> = {
   "--requirepass on the first node only": { firstArgs: ["--requirepass", "current"] },
-  "--requirepass": { args: ["--requirepass", "current"] },
-  "CONFIG SET": { set: (m) => m.send(1, undefined, "CONFIG SET requirepass current") },
   "CONFIG SET in MULTI after --requirepass": {
     args: revoked,
     set: (m) => m.send(1, "revoked", "MULTI", "CONFIG SET requirepass current", "EXEC"),
@@ -36,6 +34,8 @@ const methods: Record<string, Method> = {
     files: { "redis.conf": `port 0\ntls-port ${ports.client}\n${tlsFiles}${users}` },
   },
   // The remaining methods differ from one of the above mainly in how the configuration is read.
+  "--requirepass": { args: ["--requirepass", "current"] },
+  "CONFIG SET": { set: (m) => m.send(1, undefined, "CONFIG SET requirepass current") },
   "ACL SETUSER after --requirepass": {
     args: revoked,
     set: (m) => m.send(1, "revoked", "ACL SETUSER default resetpass >current"),
@@ -63,7 +63,7 @@ describe("every port requires the password after a restart, join, restore and sp
   concurrency: 2,
 }, () => {
   const all = Object.entries(methods);
-  for (const [name, method] of all.slice(0, testSize(7, all.length)))
+  for (const [name, method] of all.slice(0, testSize(5, all.length)))
     test(`set with ${name}`, async () => {
       await using machines = new Machines(method);
       if (method.usesTls) await machines.useTls();

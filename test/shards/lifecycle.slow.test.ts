@@ -24,7 +24,7 @@ class Loop {
 
   constructor(name: string, step: (count: number) => Promise<void>) {
     const run = async () => {
-      for (; this.#isRunning; this.steps++, await sleep(50)) await step(this.steps + 1);
+      for (; this.#isRunning; this.steps++, await sleep(testSize(200, 50))) await step(this.steps + 1);
     };
     this.#ended = run().catch((error) => {
       this.failure = `${name}: ${error}`;

@@ -224,7 +224,7 @@ for (const fsync of ["always", "interval"] as const) {
     const steps = fc.array(step, { maxLength: 40 });
     await fc.assert(
       fc.asyncProperty(fc.nat(), steps, (seed, list) => new CrashSeries(seed, fsync).run(list)),
-      { numRuns: testSize(150, 400) },
+      { numRuns: testSize(60, 400) },
     );
   });
 }

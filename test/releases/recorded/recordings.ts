@@ -27,6 +27,11 @@ export const recordings: readonly Recording[] = releases.flatMap((release) => {
   ];
 });
 
+/** The last recording of each release, which uses the most features. */
+export const richestRecordings: readonly Recording[] = recordings.filter(
+  ({ release }, at) => release !== recordings[at + 1]?.release,
+);
+
 export function nameOf({ release, shards, hold }: Recording): string {
   return [release.name, ...(shards > 0 ? ["split"] : []), ...(hold ? [`hold-${hold}`] : [])].join("-");
 }

@@ -9,9 +9,10 @@ import { ShardedProcesses } from "../../support/sharded-processes.ts";
 import { outputOf } from "../../support/sharded-tools.ts";
 import { subnets } from "../../support/subnet.ts";
 import { password, repliesAt } from "./data.ts";
-import { fileOf, nameOf, type Replies, recordings, since } from "./recordings.ts";
+import { fileOf, nameOf, type Recording, type Replies, since } from "./recordings.ts";
 
-for (const recording of recordings)
+/** Declares a test that restores the backups of a recording, and starts its cluster. */
+export function testRestart(recording: Recording): void {
   test(`a killed cluster of ${nameOf(recording)}`, subnets, async (t) => {
     const { release, shards } = recording;
     await using cluster = new ShardedProcesses({ shards });
@@ -56,3 +57,4 @@ for (const recording of recordings)
       assert.deepEqual(await repliesAt(cluster.addressOf("n2"), writes), ["1", "1"]);
     });
   });
+}

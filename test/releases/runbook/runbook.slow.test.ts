@@ -1,8 +1,24 @@
 import { summaries } from "../../../src/base/health.ts";
-import { slowMachine } from "./deployment.ts";
-import { runbookTest } from "./runbook.ts";
+import { testSize } from "../../support/test-size.ts";
+import { slowMachine, smallMachine } from "./deployment.ts";
+import { type Runbook, runbookTest } from "./runbook.ts";
 
-runbookTest(3, async (runbook) => {
+runbookTest(testSize(2, 3), testSize(changeSingleMachines, changeAllMachines));
+
+async function changeSingleMachines(runbook: Runbook): Promise<void> {
+  const { deployment, previous, current } = runbook;
+  deployment.hold = previous.engineVersion;
+  await runbook.step("a machine is upgraded with the hold", () => deployment.restart(smallMachine, current));
+  await runbook.fillVolume();
+  await runbook.step("a machine loses its disk, and rejoins with the new release", async () => {
+    await deployment.loseDisk("n3");
+    await deployment.start("n3", current);
+  });
+  await runbook.step("the slow machine is drained", () => deployment.drain(slowMachine, "n4", current));
+  await runbook.step("a machine goes back", () => deployment.restart(smallMachine, previous));
+}
+
+async function changeAllMachines(runbook: Runbook): Promise<void> {
   const { deployment, previous, current } = runbook;
   const { cluster } = deployment;
   const restartAll = async (version: typeof current): Promise<void> => {
@@ -35,4 +51,4 @@ runbookTest(3, async (runbook) => {
     await deployment.drain(slowMachine, "n5", current);
     await deployment.untilChecked("all");
   });
-});
+}

@@ -1,0 +1,3 @@
+import { testCatches } from "../catch-tests.ts";
+
+testCatches(5);

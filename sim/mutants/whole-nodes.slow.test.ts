@@ -1,4 +1,0 @@
-import { testCatches } from "./catch-tests.ts";
-import { wholeNodes } from "./scenarios/whole-nodes.ts";
-
-testCatches(wholeNodes);

@@ -1,0 +1,4 @@
+import { accessCases } from "./cases/access.ts";
+import { testEndurance } from "./endure.ts";
+
+testEndurance(accessCases);

@@ -1,0 +1,4 @@
+import { connectionCases } from "./cases/connections.ts";
+import { testEndurance } from "./endure.ts";
+
+testEndurance(connectionCases);

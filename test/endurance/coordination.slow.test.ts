@@ -1,0 +1,4 @@
+import { coordinationCases } from "./cases/coordination.ts";
+import { testEndurance } from "./endure.ts";
+
+testEndurance(coordinationCases);

@@ -1,0 +1,4 @@
+import { etcdCases } from "./cases/etcd.ts";
+import { testEndurance } from "./endure.ts";
+
+testEndurance(etcdCases);

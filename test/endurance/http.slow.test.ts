@@ -1,0 +1,4 @@
+import { httpCases } from "./cases/http.ts";
+import { testEndurance } from "./endure.ts";
+
+testEndurance(httpCases);

@@ -1,0 +1,4 @@
+import { pubsubCases } from "./cases/pubsub.ts";
+import { testEndurance } from "./endure.ts";
+
+testEndurance(pubsubCases);
