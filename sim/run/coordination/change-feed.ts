@@ -1,3 +1,4 @@
+import { limits } from "../../../src/base/limits.ts";
 import type { Change } from "../../../src/engine/state/changes.ts";
 import { KeyVersion, stateOf } from "../../../src/engine/state/history/key-version.ts";
 import type { Arguments } from "../../../src/protocol/arguments.ts";
@@ -53,7 +54,7 @@ export class ChangeFeed {
   }
 
   #changed(engine: ObservedEngine, changes: readonly Change[]): void {
-    const { log, changed, leases } = this.#parts;
+    const { log, changed, leases, watches } = this.#parts;
     const { revision } = changes[0]!;
     // Skip changes that another member has already reported, and snapshot loads, whose entries other members
     // have applied.
@@ -66,6 +67,9 @@ export class ChangeFeed {
       if (key !== undefined) events.set(key.toString("latin1"), event);
       else for (const one of log.present.keys()) events.set(one, event);
     }
+    // A flush of many keys compacts the history instead of saving them.
+    const isFlush = changes.some(({ db, key }) => db === 0 && key === undefined);
+    if (isFlush && events.size > limits.keysPerSlice && watches.isKept) watches.begins(revision + 1);
     const all = [...events].map(([key, event]) => changeOf(engine, key, event));
     for (const change of log.add(revision, all)) changed(change, engine.now);
   }
