@@ -8,7 +8,10 @@ const mix = "default 10 % SET, all members throughput";
 
 /** The metrics of the README's table, by section. The manual shows each of them too. */
 export const headline: Readonly<Record<string, readonly Selection[]>> = {
-  "One node in memory": [["memory-p1", "SET throughput", "`SET`", "Redis"]],
+  "One node in memory": [
+    ["memory-p1", "SET throughput", "`SET`", "Redis"],
+    ["memory-p16", "SET throughput", "`SET`, pipelined", "Redis"],
+  ],
   "Three durable nodes": [
     ["durable-mix-5ms", mix, "90 % `GET` and 10 % `SET`, 5 ms per disk sync", durableRedis],
     ["durable-mix", mix, "90 % `GET` and 10 % `SET`, fast local disk", durableRedis],
