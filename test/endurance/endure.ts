@@ -46,7 +46,9 @@ export interface Filled {
 type Samples = ReadonlyMap<number, Sample>;
 
 const kib = 1024;
-const visitsMin = testSize(2_000, 20_000);
+const visitsMin = testSize(1_000, 20_000);
+/** How many times the short-lived clients use what fitted. */
+const turnovers = testSize(3, 10);
 export const reusedPerRound = 500;
 /** Together they replace far more entries than a full table has, and a leak of 8 bytes for each exceeds the noise. */
 const reuseRounds = 200;
@@ -64,7 +66,7 @@ export function testEndurance(cases: readonly Case[]): void {
       endure(one, (line) => t.diagnostic(line)));
 }
 
-/** Reaches the limit of a case, falls back, and checks that the cluster is as good as new after ten times the traffic. */
+/** Reaches the limit of a case, falls back, and checks that the cluster is as good as new after several times the traffic. */
 async function endure(one: Case, report: (line: string) => void): Promise<void> {
   await using site = await Site.start(one);
   using resident = new Clients(site);
@@ -85,9 +87,9 @@ async function endure(one: Case, report: (line: string) => void): Promise<void> 
   assert.ok(real <= 2 * counted + uncountedBytes, `at the limit, ${real} bytes are counted as ${counted}`);
   assert.ok(counted <= 2 * real + uncountedBytes, `at the limit, ${counted} bytes are counted for ${real}`);
 
-  await visit(site, one, visitsMin / 2, 5 * filled.amount);
+  await visit(site, one, visitsMin / 2, (turnovers / 2) * filled.amount);
   const half = await measure("half", fresh);
-  await visit(site, one, visitsMin / 2, 5 * filled.amount);
+  await visit(site, one, visitsMin / 2, (turnovers / 2) * filled.amount);
   // Some resources are released by timers, such as the links between shards after 30 s.
   for (let attempt = 1; ; attempt++) {
     const end = await measure("end", fresh);

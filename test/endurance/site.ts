@@ -3,6 +3,7 @@ import { writeFileSync } from "node:fs";
 import net from "node:net";
 import { join } from "node:path";
 import type { limits } from "../../src/base/limits.ts";
+import { bundled } from "../support/bundled.ts";
 import { certificate, privateKey } from "../support/certificate.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { ShardedProcesses } from "../support/sharded-processes.ts";
@@ -67,6 +68,8 @@ export const poolLimits: Limits = {
   httpSamplesMax: 2,
   spareSegmentsMax: 0,
 };
+
+let program: string | undefined;
 
 /** A cluster of real processes with all ports open, whose memory can be measured. */
 export class Site {
@@ -173,7 +176,7 @@ export class Site {
 
   async #start(shards: number): Promise<void> {
     const { cluster } = this;
-    const program = join(import.meta.dirname, "member-main.js");
+    program ??= bundled([join(import.meta.dirname, "member-main.js")]);
     for (const id of cluster.founders) cluster.startMachine(id, shards, { program });
     await cluster.untilServing(shards || 1);
     const leader = await cluster.leaderOf(0);

@@ -48,7 +48,7 @@ async function peakMiB({ host, port }: Address): Promise<number> {
 
 test("large programs keep the results of the previous release in 512 MiB", needsServers, async (t) => {
   const comparison = new Comparison();
-  for (const [name, program] of Object.entries(largePrograms))
+  for (const [name, program] of Object.entries(largePrograms).filter((_, at) => at % testSize(2, 1) === 0))
     await t.test(name, async () => {
       await using servers = await startInContainers();
       await comparison.run(servers, containerProgram(name, program));

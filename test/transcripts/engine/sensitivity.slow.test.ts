@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
+import { testSize } from "../../support/test-size.ts";
 import { bundleMutableEngine } from "./mutable-engine.ts";
 import type { Player } from "./player.ts";
 import { readTranscript, releasedVersions } from "./transcript.ts";
@@ -59,7 +60,8 @@ test("the undetected weights and rules exist, with their released values", () =>
   );
 });
 
-for (const [name, weight] of engine.weights)
+// The transcripts change only with a release, whose checklist runs all weights with --long.
+for (const [name, weight] of [...engine.weights].filter((_, at) => at % testSize(6, 1) === 0))
   test(`${name} is raised by a tenth`, () =>
     assertDetected(name, weight, weight * 1.1, [...readers.get(name)!]));
 

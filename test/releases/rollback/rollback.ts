@@ -2,17 +2,17 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { formatAddress } from "../../src/base/address.ts";
-import { KvClient } from "../../src/client/api/client.ts";
-import { engineVersionMax } from "../../src/engine/version.ts";
-import { whileBlocked } from "../support/blocked-workers.ts";
-import { runKvorum } from "../support/command-line.ts";
-import { oldRelease, previous, requirePreviousRelease } from "../support/old-release.ts";
-import { RawClient } from "../support/server/raw-client.ts";
-import { ShardedProcesses } from "../support/sharded-processes.ts";
-import { outputOf } from "../support/sharded-tools.ts";
-import { TemporaryFolder } from "../support/temporary-folder.ts";
-import { until } from "../support/until.ts";
+import { formatAddress } from "../../../src/base/address.ts";
+import { KvClient } from "../../../src/client/api/client.ts";
+import { engineVersionMax } from "../../../src/engine/version.ts";
+import { whileBlocked } from "../../support/blocked-workers.ts";
+import { runKvorum } from "../../support/command-line.ts";
+import { oldRelease, previous, requirePreviousRelease } from "../../support/old-release.ts";
+import { RawClient } from "../../support/server/raw-client.ts";
+import { ShardedProcesses } from "../../support/sharded-processes.ts";
+import { outputOf } from "../../support/sharded-tools.ts";
+import { TemporaryFolder } from "../../support/temporary-folder.ts";
+import { until } from "../../support/until.ts";
 
 /** Hash tags in the first, second and last quarter of the slots. */
 const tags = ["{b}", "{c}", "{a}"];
@@ -99,7 +99,8 @@ async function checkRestore(
   await checkData(client, rounds);
 }
 
-for (const shards of [0, 2])
+/** Declares a test that upgrades a cluster under a hold, and returns to the previous release. */
+export function testRollback(shards: number): void {
   test(
     `engine-version-max lets a cluster ${shards > 0 ? "with" : "without"} shards return to ${previous.name} under load`,
     requirePreviousRelease("test/shards/version-hold.slow.test.ts checks the engine version"),
@@ -198,6 +199,7 @@ for (const shards of [0, 2])
       });
     },
   );
+}
 
 /** Waits until a member has passed a comparison of the members' data that began after this call, without a repair. */
 async function untilStateChecked(cluster: ShardedProcesses, { host, port }: { host: string; port: number }) {

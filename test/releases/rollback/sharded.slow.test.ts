@@ -1,0 +1,3 @@
+import { testRollback } from "./rollback.ts";
+
+testRollback(2);
