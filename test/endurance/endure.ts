@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { describe, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { testSize } from "../support/test-size.ts";
 import { Clients, type Command, succeed, times } from "./clients.ts";
@@ -58,12 +58,11 @@ const noiseBytes = 750 * kib;
 /** Memory that is not counted: what V8 and the modules of a feature allocate on first use. */
 const uncountedBytes = 3_072 * kib;
 
-/** Declares a test for each case that KVORUM_TESTS_CASES selects. */
+/** Declares a test for each case. */
 export function testEndurance(cases: readonly Case[]): void {
-  const selection = new RegExp(process.env.KVORUM_TESTS_CASES ?? "");
-  for (const one of cases.filter(({ name }) => selection.test(name)))
-    test(`a cluster is as good as new after the limit of ${one.name}`, (t) =>
-      endure(one, (line) => t.diagnostic(line)));
+  describe("a cluster is as good as new after a limit was reached", { concurrency: 2 }, () => {
+    for (const one of cases) test(one.name, (t) => endure(one, (line) => t.diagnostic(line)));
+  });
 }
 
 /** Reaches the limit of a case, falls back, and checks that the cluster is as good as new after several times the traffic. */

@@ -299,4 +299,5 @@ const logins: Case = {
   },
 };
 
-export const etcdCases: Case[] = [connections, calls, watches, requests, responses, quota, logins];
+export const grpcCases: Case[] = [connections, calls, requests, responses];
+export const etcdCases: Case[] = [watches, quota, logins];

@@ -192,4 +192,5 @@ const tlsConnections: Case = {
   },
 };
 
-export const httpCases: Case[] = [restConnections, restRequests, dashboards, sentinels, tlsConnections];
+export const restCases: Case[] = [restConnections, restRequests];
+export const httpCases: Case[] = [dashboards, sentinels, tlsConnections];

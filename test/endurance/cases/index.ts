@@ -3,9 +3,9 @@ import { accessCases } from "./access.ts";
 import { connectionCases } from "./connections.ts";
 import { coordinationCases } from "./coordination.ts";
 import { dataCases } from "./data.ts";
-import { etcdCases } from "./etcd.ts";
-import { httpCases } from "./http.ts";
-import { memberCases } from "./members.ts";
+import { etcdCases, grpcCases } from "./etcd.ts";
+import { httpCases, restCases } from "./http.ts";
+import { memberCases, shardCases } from "./members.ts";
 import { pubsubCases } from "./pubsub.ts";
 import { scriptCases } from "./scripts.ts";
 import { searchCases } from "./search.ts";
@@ -16,8 +16,11 @@ export const cases: readonly Case[] = [
   ...coordinationCases,
   ...dataCases,
   ...etcdCases,
+  ...grpcCases,
   ...httpCases,
+  ...restCases,
   ...memberCases,
+  ...shardCases,
   ...pubsubCases,
   ...scriptCases,
   ...searchCases,

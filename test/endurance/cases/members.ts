@@ -174,4 +174,5 @@ const shardRecords: Case = {
   reuse: { round: times(reusedPerRound, (i) => ["EXISTS", `{b}${i % 4}`, "{f}second"]) },
 };
 
-export const memberCases: Case[] = [relay, forwarding, shardRecords];
+export const memberCases: Case[] = [relay];
+export const shardCases: Case[] = [forwarding, shardRecords];

@@ -1,0 +1,4 @@
+import { restCases } from "./cases/http.ts";
+import { testEndurance } from "./endure.ts";
+
+testEndurance(restCases);

@@ -1,0 +1,4 @@
+import { shardCases } from "./cases/members.ts";
+import { testEndurance } from "./endure.ts";
+
+testEndurance(shardCases);
