@@ -21,7 +21,9 @@ for (const [name, value] of Object.entries(process.env))
 useResolver(new ResolverProcess());
 
 // The process has failed if it runs out of work before the command finishes.
-process.exitCode = exitCodes.failed;
+process.once("beforeExit", () => {
+  process.exitCode ??= exitCodes.failed;
+});
 void run(process.argv.slice(2)).then((code) => {
   // Don't call process.exit, which would cut off output that is still being written.
   process.exitCode = code;
