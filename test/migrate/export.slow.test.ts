@@ -161,3 +161,9 @@ test("an export has one point in time, and leaves no file if its transfer is cut
   assert.equal((await importFrom(file, origin.port)).stderr, "");
   assert.equal(new Set(await client.mget(keys)).size, 1);
 });
+
+test("an export to standard output is refused, and creates no file named -", async () => {
+  const { code, stdout, stderr } = await runKvorum(["export", "-", "-c", "127.0.0.1:1"]);
+  assert.deepEqual([code, stdout], [2, ""]);
+  assert.match(stderr, /cannot be written to standard output: name a file/);
+});

@@ -12,7 +12,8 @@ export function addExportCommand(program: Command): void {
     .option("--force", "overwrite the file if it exists")
     .option("--json", "print a summary as JSON")
     .addHelpText("after", "\nExample:\n  kvorum export dump.rdb -c 127.0.0.1:6379")
-    .action(async (file: string, options: Readonly<Record<string, unknown>>) => {
+    .action(async (file: string, options: Readonly<Record<string, unknown>>, command: Command) => {
+      if (file === "-") command.error("an export cannot be written to standard output: name a file");
       const { runExport } = await import("./export-run.ts");
       await runExport(file, {
         target: wholeTargetOf(options),
