@@ -34,7 +34,7 @@ export function integer(
 
 /** An engine version at which a cluster can be held, or 0 for none. It may exceed the one that this release supports. */
 export const engineVersionHold: SettingType<number> = {
-  expected: `0, or an engine version from ${previousRelease.engineVersion} on (only an upgrade from ${previousRelease.name} can be undone)`,
+  expected: `0, or an engine version from ${previousRelease.engineVersion} on (if the cluster is held lower, first remove the setting from all members while they run ${previousRelease.name})`,
   placeholder: "VERSION",
   parse(text, syntax) {
     return text === "0" ? 0 : integer(previousRelease.engineVersion).parse(text, syntax);

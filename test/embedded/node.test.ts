@@ -100,7 +100,10 @@ test("invalid options are rejected with their names", async () => {
   const cases: readonly (readonly [unknown, RegExp])[] = [
     [{ maxmemory: "lots" }, /^maxmemory \(.*\): expected a number of bytes.*got "lots"$/],
     [{ etcdLsiten: 0 }, /^etcdLsiten \(option\): there is no such setting; did you mean etcdListen\?$/],
-    [{ engineVersionMax: 11 }, /from 12 on .*only an upgrade from 0.6.0 can be undone.*got "?11/],
+    [
+      { engineVersionMax: 11 },
+      /from 12 on .*remove the setting from all members while they run 0.6.0.*got "?11/,
+    ],
     [{ port: 6379 }, /did you mean listen\?/],
     [{ requirepass: false }, /^requirepass \(option\): expected text.*got false$/],
     [{ data: new URL("file:///data") }, /^data \(option\): expected a directory, got an object$/],

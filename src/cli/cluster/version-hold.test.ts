@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { previousRelease } from "../../engine/version.ts";
 import type { ClusterStatus, NodeReport } from "../../remote/cluster-status.ts";
 import { versionHoldOf } from "./version-hold.ts";
 
@@ -41,4 +42,10 @@ test("the lowest hold and the highest version of the data count", () => {
   const { notes: _, ...fields } = versionHoldOf([shard({ engineVersion: 9, engineVersionMax: 11 }, held)])!;
   assert.deepEqual(fields, { ...held, members: ["n1", "n2"], canRollBack: true });
   assert.equal(versionHoldOf([shard({ engineVersionMax: 10 })])!.engineVersion, 0);
+});
+
+test("a hold below the previous release must end before the upgrade", () => {
+  const lastNote = (version: number) => versionHoldOf([shard({ engineVersionMax: version })])!.notes.at(-1)!;
+  assert.match(lastNote(previousRelease.engineVersion - 1), /^End this hold before you upgrade/);
+  assert.doesNotMatch(lastNote(previousRelease.engineVersion), /^End this hold/);
 });

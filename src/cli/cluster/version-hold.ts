@@ -1,3 +1,4 @@
+import { previousRelease } from "../../engine/version.ts";
 import type { ClusterStatus } from "../../remote/cluster-status.ts";
 
 /** The effect of `engine-version-max` on a cluster. It does not affect the health. */
@@ -34,5 +35,9 @@ export function versionHoldOf(
     "To end the hold and finish the upgrade, remove that setting, and restart these members one at a time.",
     "With Helm, run `helm upgrade` with --reuse-values --set settings.engine-version-max=0.",
   ];
+  if (engineVersionMax < previousRelease.engineVersion)
+    notes.push(
+      `End this hold before you upgrade a member from ${previousRelease.name}: it could not rejoin.`,
+    );
   return { engineVersionMax, engineVersion, members, canRollBack, notes };
 }
