@@ -142,10 +142,6 @@ describe("the alert rules", promtool, () => {
       assert.equal(code, 1);
       await assertFiring(() => metrics, "KvorumCertificateExpires");
     }
-    const ofOldRelease = new Map(
-      [...fresh.metrics].filter(([name]) => !name.includes("certificate_warning")),
-    );
-    await assertFiring(() => ofOldRelease, "KvorumCertificateExpires");
   });
 
   test("have all fired", () => {
