@@ -22,6 +22,10 @@ export class TestDurations {
     this.#rows = new Map(rows.filter(([row]) => names.includes(row)));
   }
 
+  has(name: string): boolean {
+    return this.#rows.has(name);
+  }
+
   of(name: string): Usage {
     return this.#rows.get(name) ?? unrecorded;
   }

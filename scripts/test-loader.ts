@@ -20,7 +20,7 @@ beforeEach(() => setImmediate());
 
 if (files.length === 1) await import(pathToFileURL(files[0]!).href);
 else {
-  // Most quick tests end before aggressive optimization pays off, and later files need the same functions again.
+  // Most of these tests end before aggressive optimization pays off, and later files need the same functions again.
   setFlagsFromString("--no-turbo-inlining --no-flush-bytecode");
   for (const file of files) {
     // test/mutation/switch.ts subscribes, to record which file executes a mutant.

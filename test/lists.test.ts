@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { TestDurations, type Usage } from "../scripts/test-durations.ts";
 import { longestFirst, runWithinCores, weightOf } from "../scripts/test-scheduler.ts";
-import { exclusiveFiles, listOf, processOf, sharedProcesses, slowLists, testNames } from "./lists.ts";
+import { exclusiveFiles, isSlow, listOf, processOf, sharedProcesses, slowLists, testNames } from "./lists.ts";
 
 const root = join(import.meta.dirname, "../..");
 const names = testNames(join(root, "dist"));
@@ -35,6 +35,11 @@ test("every prefix selects a file for its list", () => {
       );
   for (const prefix of sharedProcesses) assert.ok(names.map(processOf).includes(prefix), prefix);
   for (const name of exclusiveFiles) assert.ok(names.includes(name), name);
+});
+
+test("every slow file has a recorded duration", () => {
+  const unrecorded = names.filter((name) => isSlow(name) && !durations.has(name));
+  assert.deepEqual(unrecorded, [], "record them with: npm test -- --record FILE");
 });
 
 test("no process is recorded with more than two minutes of elapsed time or CPU time", () => {

@@ -64,6 +64,7 @@ export const slowLists: Readonly<Record<string, readonly string[]>> = {
     "test/migrate/idempotent-ids.",
     // Earlier releases
     "test/client/bundles.",
+    "test/cluster/upgrade-under-load.",
     "test/releases/handover/short.",
     "test/releases/recorded/each-release.",
     // The package, real processes and clients, and a browser
@@ -137,7 +138,7 @@ export const slowLists: Readonly<Record<string, readonly string[]>> = {
   simulator: ["sim/"],
 };
 
-/** The files here that are not slow form the list `quick`, which `npm test` runs. The others form `integration`. */
+/** Files in these folders that are not slow form the list `quick`. Those in other folders form `integration`. */
 const quickFolders: readonly string[] = ["src/", "test/essentials/"];
 
 /** The lists that `.ci/run` always runs. */

@@ -47,7 +47,7 @@ type Samples = ReadonlyMap<number, Sample>;
 
 const kib = 1024;
 const visitsMin = testSize(1_000, 20_000);
-/** How many times the short-lived clients use what fitted. */
+/** The total use of the short-lived clients, as a multiple of the limit. */
 const turnovers = testSize(3, 10);
 export const reusedPerRound = 500;
 /** Together they replace far more entries than a full table has, and a leak of 8 bytes for each exceeds the noise. */

@@ -24,7 +24,7 @@ const { until } = await import("../support/until.ts");
 /** While a node works for one client, all others wait. */
 const pauseMsMax = 10;
 const keys = testSize(200_000, 1_000_000);
-const leases = testSize(30_000, 100_000);
+const leases = 100_000;
 const pageKeys = 1_000;
 /** The value of DELETE in etcd's enum EventType. */
 const deleteEvent = 1;

@@ -3,46 +3,10 @@ import { type TestContext, test } from "node:test";
 import { Cluster } from "../support/cluster.ts";
 import { startKvorum } from "../support/command-line.ts";
 import { containerHeapOptions } from "../support/container-heap.ts";
-import { requireRight } from "../support/programs.ts";
 import { info } from "../support/server/cache-load.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { ShardedProcesses } from "../support/sharded-processes.ts";
-import { testSize } from "../support/test-size.ts";
 import { until } from "../support/until.ts";
-import { runInContainers } from "./container.ts";
-import { memoryLoads } from "./memory-loads.ts";
-
-const linux = requireRight(
-  process.platform === "linux",
-  "read the peak memory of a process",
-  "nothing replaces it",
-);
-const names = new Set([
-  "lua-values",
-  "writes-when-full",
-  "long-members",
-  "script-during-grpc",
-  "long-elements",
-  "pipelined-groups",
-  "gateway-watches",
-  "bitmaps",
-  "watched-bitmaps",
-  "deleted-fields",
-  ...Object.keys(memoryLoads),
-]);
-
-for (const name of [...names].slice(0, testSize(4, names.size)))
-  test(`a member stays within 512 MiB, live and on replay: ${name}`, linux, async () => {
-    assert.equal(await runInContainers(memoryLoads[name]!(1), { limitsMiB: [512] }), undefined);
-  });
-
-for (const name of [...new Set(["growing-scripts", ...names])].slice(0, testSize(1, names.size)))
-  test(`a member that is not full stays within 512 MiB: ${name}`, linux, async () => {
-    assert.equal(
-      await runInContainers(memoryLoads[name]!(1), { limitsMiB: [512], skipsFill: true }),
-      undefined,
-    );
-  });
 
 test("budgets follow the free memory at a follower, even if a member fails while the store is full", async () => {
   await using cluster = await Cluster.startWith(["--container-memory", "512mb"], "n1", "n2", "n3");
@@ -98,11 +62,6 @@ test("a node with 512 MiB accepts 100,000 watches, and then survives an endless 
   const endless = "local t = {} for i = 1, 1e9 do t[i] = { i, { tostring(i) } } end";
   assert.match(String(await first.call("EVAL", endless, 0)), /^-TOO_LARGE/);
   assert.equal(await first.call("PING"), "PONG");
-});
-
-test("three members stay within 512 MiB while one does not read its messages", linux, async () => {
-  const steps = [...memoryLoads["relayed-messages"]!(1).steps].slice(1, testSize(2, 4));
-  assert.equal(await runInContainers({ steps }, { limitsMiB: [512, 512, 512] }), undefined);
 });
 
 /** Creates strings of 60 MB until the budget is exceeded. V8 does not allocate their characters. */

@@ -79,7 +79,7 @@ function draw(): Mutant[] {
   return drawn;
 }
 
-/** Returns the quick tests, and then the slow ones from the cheapest, so that the time limit omits few files. */
+/** Returns the shared processes, and then the slow files from the cheapest, so that the time limit omits few files. */
 function selectJobs(): Job[] {
   const all = testNames(join(root, "dist"));
   const durations = new TestDurations(join(root, "scripts/test-durations.json"), all.map(processOf));

@@ -17,11 +17,11 @@ import { clientOptions, limiterOptions, useLibraries } from "./use-libraries.ts"
 /** `@upstash/redis`, `@upstash/ratelimit` and `@vercel/kv` against real processes. */
 
 for (const [name, shards, ...args] of [
-  ["three members", 0],
+  ["two shards", 2],
   ["two shards with redirect moved", 2, "--redirect", "moved"],
   ...testSize([], [
     ["three members with redirect moved", 0, "--redirect", "moved"],
-    ["two shards", 2],
+    ["three members", 0],
   ] as const),
 ] as const)
   describe(name, () => {

@@ -1,8 +1,8 @@
-import type { RequestArgument } from "../../src/protocol/request-encoder.ts";
-import { finishDump } from "../../src/rdb/dump.ts";
-import { Output } from "../../src/rdb/output.ts";
-import { ValueWriter } from "../../src/rdb/write-value.ts";
-import { variantsOf } from "../support/test-size.ts";
+import type { RequestArgument } from "../../../src/protocol/request-encoder.ts";
+import { finishDump } from "../../../src/rdb/dump.ts";
+import { Output } from "../../../src/rdb/output.ts";
+import { ValueWriter } from "../../../src/rdb/write-value.ts";
+import { variantsOf } from "../../support/test-size.ts";
 
 type Command = readonly RequestArgument[];
 
@@ -59,15 +59,16 @@ const bulkWrites: Readonly<Record<string, (repeat: Repeat) => Iterable<readonly 
   ],
 };
 
-export const largePrograms: Readonly<Record<string, LargeProgram>> = {
-  ...Object.fromEntries(
-    Object.entries(bulkWrites).flatMap(([action, write], at) =>
-      variantsOf(at, Object.entries(atomically)).map(([subject, repeat]) => [
-        `${subject} ${action}`,
-        () => write(repeat),
-      ]),
-    ),
+export const bulkPrograms: Readonly<Record<string, LargeProgram>> = Object.fromEntries(
+  Object.entries(bulkWrites).flatMap(([action, write], at) =>
+    variantsOf(at, Object.entries(atomically)).map(([subject, repeat]) => [
+      `${subject} ${action}`,
+      () => write(repeat),
+    ]),
   ),
+);
+
+export const largePrograms: Readonly<Record<string, LargeProgram>> = {
   "a script writes 100 MB": () => [[loop(`SET page:# ${kilobyte}`, 1, 100_000)], send("DBSIZE")],
   "a script appends to a string 20,000 times": () => [
     [["EVAL", "local s = '' for i = 1, 20000 do s = s .. 'line number ' .. i .. '\\n' end return s", 0]],

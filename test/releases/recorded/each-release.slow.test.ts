@@ -1,4 +1,4 @@
-import { richestRecordings } from "./recordings.ts";
+import { mainRecordings } from "./recordings.ts";
 import { testRestart } from "./restart.ts";
 
-for (const recording of richestRecordings) testRestart(recording);
+for (const recording of mainRecordings) testRestart(recording);

@@ -1,4 +1,4 @@
-import { recordings, richestRecordings } from "./recordings.ts";
+import { mainRecordings, recordings } from "./recordings.ts";
 import { testRestart } from "./restart.ts";
 
-for (const recording of recordings) if (!richestRecordings.includes(recording)) testRestart(recording);
+for (const recording of recordings) if (!mainRecordings.includes(recording)) testRestart(recording);

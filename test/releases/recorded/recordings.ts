@@ -27,10 +27,13 @@ export const recordings: readonly Recording[] = releases.flatMap((release) => {
   ];
 });
 
-/** The last recording of each release, which uses the most features. */
-export const richestRecordings: readonly Recording[] = recordings.filter(
-  ({ release }, at) => release !== recordings[at + 1]?.release,
-);
+/** One recording of each release at its own engine version, with shards if it has them, and the last one under a hold. */
+export const mainRecordings: readonly Recording[] = [
+  ...releases.map(
+    (one) => recordings.findLast(({ release, hold }) => release === one && hold === undefined)!,
+  ),
+  recordings.findLast(({ hold }) => hold !== undefined)!,
+];
 
 export function nameOf({ release, shards, hold }: Recording): string {
   return [release.name, ...(shards > 0 ? ["split"] : []), ...(hold ? [`hold-${hold}`] : [])].join("-");

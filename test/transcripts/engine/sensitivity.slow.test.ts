@@ -60,7 +60,7 @@ test("the undetected weights and rules exist, with their released values", () =>
   );
 });
 
-// The transcripts change only with a release, whose checklist runs all weights with --long.
+// Every sixth weight, or all with --long.
 for (const [name, weight] of [...engine.weights].filter((_, at) => at % testSize(6, 1) === 0))
   test(`${name} is raised by a tenth`, () =>
     assertDetected(name, weight, weight * 1.1, [...readers.get(name)!]));
