@@ -64,7 +64,7 @@ function deliver([fd, dueMs, data]: Chunk): void {
   const bytes = Buffer.from(data, "latin1");
   sleep(dueMs - nowMs());
   if (bytes.length === 0) parentPort!.postMessage("ended");
-  for (let written = 0; written < bytes.length; ) {
+  for (let written = 0; written < bytes.length;) {
     try {
       written += writeSync(fd, bytes, written);
     } catch (error) {

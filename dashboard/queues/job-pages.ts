@@ -55,7 +55,7 @@ export async function readJobs(
   let calls = 0;
   for (const owner of await ownersOf(selection)) {
     if (from !== undefined && owner !== "" && (from.owner === "" || owner < from.owner)) continue;
-    for (let after = owner === from?.owner ? from.after : "0-0"; after !== ""; ) {
+    for (let after = owner === from?.owner ? from.after : "0-0"; after !== "";) {
       if (calls++ === callsMax) return { rows, next: { owner, after } };
       const [next, found] = items(await call(cluster.base, db, ...words, wire(owner), after));
       for (const [id, attempts, dueMs, payload] of items(found).map(items)) {

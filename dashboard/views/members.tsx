@@ -14,8 +14,7 @@ interface MembersProps {
 }
 
 type Change =
-  | { readonly what: "lead" | "promote" | "remove"; readonly id: string }
-  | { readonly what: "add" };
+  { readonly what: "lead" | "promote" | "remove"; readonly id: string } | { readonly what: "add" };
 
 /** Shows each member's role and replication progress, with controls for membership changes. */
 export function Members({ members, info, quorums }: MembersProps) {

@@ -26,7 +26,7 @@ export class Pages {
   read(into: Buffer, at: number, length: number, position: number): number {
     const count = Math.max(0, Math.min(length, this.#size - position));
     into.fill(0, at, at + count);
-    for (let done = 0; done < count; ) {
+    for (let done = 0; done < count;) {
       const [number, offset] = placeOf(position + done);
       const piece = Math.min(pageBytes - offset, count - done);
       this.#pages[number]?.bytes.copy(into, at + done, offset, offset + piece);
@@ -36,7 +36,7 @@ export class Pages {
   }
 
   write(bytes: Buffer, position: number): void {
-    for (let done = 0; done < bytes.length; ) {
+    for (let done = 0; done < bytes.length;) {
       const [number, offset] = placeOf(position + done);
       const piece = Math.min(pageBytes - offset, bytes.length - done);
       this.#put(number, offset, bytes.subarray(done, done + piece));

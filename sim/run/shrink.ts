@@ -52,7 +52,7 @@ export async function shrink(
     }
     return false;
   };
-  for (let isSmaller = true; isSmaller; ) {
+  for (let isSmaller = true; isSmaller;) {
     isSmaller = false;
     for (const way of ways) while (await tryReduction(way)) isSmaller = true;
   }

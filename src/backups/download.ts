@@ -25,7 +25,7 @@ export async function download(
   progress.update(0, bytes);
   const pieces: Promise<Reply>[] = [];
   let asked = 0;
-  for (let written = 0; written < bytes; ) {
+  for (let written = 0; written < bytes;) {
     for (; asked < bytes && pieces.length < piecesAhead; asked += limits.backupDownloadBytes) {
       const piece = ask(line, ["BACKUP", "READ", id, asked, limits.backupDownloadBytes], pieceMsMax);
       // Avoid an unhandled rejection. The error is thrown when this chunk is awaited below.

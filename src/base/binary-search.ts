@@ -4,7 +4,7 @@
  */
 export function firstIndexWhere<T>(items: readonly T[], passes: (item: T) => boolean): number {
   let low = 0;
-  for (let high = items.length; low < high; ) {
+  for (let high = items.length; low < high;) {
     const middle = (low + high) >>> 1;
     if (passes(items[middle]!)) high = middle;
     else low = middle + 1;

@@ -74,7 +74,7 @@ function skipWords(bytes: Uint8Array, words: Int32Array, from: number, to: numbe
   let at = from;
   for (; at < to && (at & 3) !== 0; at++) if (bytes[at] !== byte) return at;
   let word = at >>> 2;
-  for (const end = to >>> 2; word < end && words[word] === skipped; ) word++;
+  for (const end = to >>> 2; word < end && words[word] === skipped;) word++;
   for (at = Math.max(at, word << 2); at < to; at++) if (bytes[at] !== byte) return at;
   return to;
 }

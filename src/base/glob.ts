@@ -87,7 +87,7 @@ export class Glob {
     this.#afterStars ??= new Map();
     let next = this.#afterStars.get(element);
     if (next === undefined) {
-      for (next = element; pattern[next] === STAR; ) next++;
+      for (next = element; pattern[next] === STAR;) next++;
       this.#afterStars.set(element, next);
     }
     return next;

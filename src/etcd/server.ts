@@ -174,7 +174,7 @@ export class EtcdServer implements CallHost {
     this.beginShutdown();
     const gatewayClosed = this.#gateway.close(clock);
     for (const connection of this.#grpc) connection.closeWhenAnswered();
-    for (const startMs = clock.monotonicMs(); this.#open.size > 0; ) {
+    for (const startMs = clock.monotonicMs(); this.#open.size > 0;) {
       for (const call of this.longCalls) call.refused(stopped);
       if (clock.monotonicMs() > startMs + limits.shutdownMsMax) {
         await this.#server.shutdown.awaitWrites(startMs, () => this.#open.size > 0);

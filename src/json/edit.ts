@@ -159,7 +159,7 @@ export class Edit {
     const header = this.patches.add(at, at, 0, 0);
     let growth = 0;
     let count = 0;
-    for (let child = payload; ; ) {
+    for (let child = payload; ;) {
       const inner = this.#field(this.#next, change.node);
       if (own < ownEnd && this.#field(own, change.from) <= inner) {
         child = this.#field(own, change.to);

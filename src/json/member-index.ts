@@ -28,7 +28,7 @@ export class MemberIndex {
       this.#slots = new Int32Array(Math.max(size, 16));
     }
     let isUnique = true;
-    for (let name = payloadOf(bytes, at), end = endOf(bytes, at); name < end; ) {
+    for (let name = payloadOf(bytes, at), end = endOf(bytes, at); name < end;) {
       const slot = this.#slotOf(bytes, name);
       if (this.#slots[slot] !== 0) isUnique = false;
       this.#slots[slot] = name;

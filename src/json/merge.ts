@@ -19,7 +19,7 @@ export function mergePatch(edit: Edit, at: number, patch: number): void {
   const end = endOf(bytes, at);
   const members = new MemberIndex(added.meter);
   members.open(bytes, at);
-  for (let name = payloadOf(source, patch); name < endOf(source, patch); ) {
+  for (let name = payloadOf(source, patch); name < endOf(source, patch);) {
     const value = endOf(source, name);
     const old = members.find(source, name);
     if (typeAt(source, value) === "null") {

@@ -106,7 +106,7 @@ export function findMember(bytes: Buffer, at: number, name: string, meter: Meter
   const end = endOf(bytes, at);
   let steps = 0;
   let found = -1;
-  for (let key = payloadOf(bytes, at); key < end && found < 0; ) {
+  for (let key = payloadOf(bytes, at); key < end && found < 0;) {
     const tag = bytes[key]!;
     const value = tag < tags.integer ? key + 1 + tag : endOf(bytes, key);
     steps += 2 * stepsPerSkip;

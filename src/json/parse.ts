@@ -172,7 +172,7 @@ class JsonParser {
   #skipCharacters(): number {
     const text = this.#text;
     const to = this.#to;
-    for (let at = this.#at; ; ) {
+    for (let at = this.#at; ;) {
       const byte = at < to ? text[at]! : -1;
       if (byte < 0x80 && !needsEscape(byte)) {
         at++;

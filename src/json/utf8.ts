@@ -13,7 +13,7 @@ export function multibyteLength(bytes: Buffer, at: number, end: number): number 
 
 /** Returns the offset of the first byte in [from, to) that is not valid UTF-8, or -1. */
 export function findInvalidUtf8(bytes: Buffer, from: number, to: number): number {
-  for (let at = from; at < to; ) {
+  for (let at = from; at < to;) {
     const length = bytes[at]! < 0x80 ? 1 : multibyteLength(bytes, at, to);
     if (length === 0) return at;
     at += length;

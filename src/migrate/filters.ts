@@ -23,7 +23,7 @@ export async function readFilterInChunks(ask: SendCommand, key: Buffer, sink: Va
   if (!isStorable(header.layers)) return sink.unknown(oversizedFilter());
   const bitmaps = header.layers.map(({ bytes }) => Buffer.alloc(bytes));
   for (const bitmap of bitmaps)
-    for (let at = 0; at < bitmap.length; ) {
+    for (let at = 0; at < bitmap.length;) {
       const chunk = await next();
       if (iterator === 0 || at + chunk.length > bitmap.length)
         throw new KvorumError("ERR", "the Bloom filter was replaced while it was being read");

@@ -104,7 +104,7 @@ async function readList(
 ): Promise<void> {
   sink.begin("list", -1, false);
   const size = new PageSize();
-  for (let from = 0; ; ) {
+  for (let from = 0; ;) {
     const texts = textsOf(await size.read((elements) => ask(["LRANGE", key, from, from + elements - 1])));
     if (texts.length === 0) break;
     from += texts.length;

@@ -42,7 +42,7 @@ export class Spool {
 
   /** Reads the entries back in order, one page at a time. */
   async *pages(): AsyncGenerator<readonly Entry[], void, undefined> {
-    for (let at = 0; at < this.#end; ) {
+    for (let at = 0; at < this.#end;) {
       let page = await this.#read(at, readBytes);
       const first = headBytes + page.readUInt32LE(8);
       if (first > page.length) page = await this.#read(at, first);
@@ -66,7 +66,7 @@ export class Spool {
 
   async #read(at: number, bytes: number): Promise<Buffer> {
     const page = Buffer.alloc(Math.min(bytes, this.#end - at));
-    for (let read = 0; read < page.length; ) {
+    for (let read = 0; read < page.length;) {
       const count = await this.#file.read(page, read, page.length - read, at + read);
       if (count === 0) throw new Error(`${this.#file.path} was cut off`);
       read += count;

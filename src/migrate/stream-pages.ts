@@ -138,7 +138,7 @@ async function* pagesUpTo(
   read: (from: string, count: number) => Promise<Reply>,
 ): AsyncGenerator<readonly (readonly Reply[])[], void, undefined> {
   const size = new PageSize();
-  for (let from = new StreamId(); from.compare(lastId) <= 0; ) {
+  for (let from = new StreamId(); from.compare(lastId) <= 0;) {
     const page = (await size.read((count) => read(String(from), count))) as readonly (readonly Reply[])[];
     if (page.length === 0) return;
     yield page;

@@ -49,7 +49,7 @@ export class PeerDecoder {
   push(bytes: Buffer, end: number = bytes.length): boolean {
     if (this.damage !== undefined) return false;
     try {
-      for (let at = 0; at < end || this.#isEmptyFrame(); )
+      for (let at = 0; at < end || this.#isEmptyFrame();)
         at = this.#kind === undefined ? this.#pushHead(bytes, at, end) : this.#pushBody(bytes, at, end);
     } catch (error) {
       if (!(error instanceof CorruptFrameError)) throw error;

@@ -44,7 +44,7 @@ export class JsonLines implements StreamHandler {
   }
 
   received(buffer: Buffer, length: number): boolean {
-    for (let rest = buffer.subarray(0, length); this.#isOpen && rest.length > 0; ) {
+    for (let rest = buffer.subarray(0, length); this.#isOpen && rest.length > 0;) {
       const chunk = Buffer.from(rest.subarray(0, rest.indexOf(LF) + 1 || rest.length));
       rest = rest.subarray(chunk.length);
       this.#chunks.push(chunk);

@@ -43,7 +43,7 @@ export class KeptReplyWriter extends ReplyWriter {
 
 /** Writes a stored session reply to a client, converting it to the RESP version of `out`. */
 export function writeKept(out: ReplyWriter, bytes: Buffer, length: number): void {
-  for (let at = 0; at < length; ) {
+  for (let at = 0; at < length;) {
     const kind = bytes[at++]!;
     const lineEnd = bytes.indexOf(CR, at);
     const next = lineEnd + 2;

@@ -212,7 +212,7 @@ function outcomeOf(chunks: readonly Buffer[]): unknown[] {
 
 function chunksOf(bytes: Buffer, sizes: readonly number[]): Buffer[] {
   const chunks: Buffer[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const size = sizes[chunks.length % sizes.length]!;
     chunks.push(bytes.subarray(at, at + size));
     at += size;

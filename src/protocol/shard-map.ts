@@ -64,7 +64,7 @@ export function ownerOf<Shard extends Pick<ShardLocation, "first">>(
   slot: number,
 ): Shard | undefined {
   let low = 0;
-  for (let high = shards.length; high - low > 1; ) {
+  for (let high = shards.length; high - low > 1;) {
     const middle = (low + high) >>> 1;
     if (shards[middle]!.first <= slot) low = middle;
     else high = middle;

@@ -91,7 +91,7 @@ export function writeBulks(
   targetOffset: number,
 ): number {
   let target = targetOffset;
-  for (let i = at; i < end; ) {
+  for (let i = at; i < end;) {
     const length = from.getUint8(i++);
     to.setUint8(target, DOLLAR);
     if (length < 10) {

@@ -15,15 +15,7 @@ import { writeText } from "./text-bytes.ts";
  * TextDecoder converts a line to the equivalent RESP command, and `textReply` converts the reply to a line.
  */
 export type TextVerb =
-  | "GET"
-  | "SET"
-  | "DELETE"
-  | "AUTH"
-  | "PING"
-  | "WHO_IS_LEADER"
-  | "STATUS"
-  | "HELP"
-  | "QUIT";
+  "GET" | "SET" | "DELETE" | "AUTH" | "PING" | "WHO_IS_LEADER" | "STATUS" | "HELP" | "QUIT";
 
 /** All command names of the text protocol, including the alias DEL. */
 export const textCommandNames: readonly string[] =

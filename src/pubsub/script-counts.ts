@@ -99,7 +99,7 @@ export class ScriptCounts implements LiveCounts {
       this.#scanned = this.#replicated.own;
       this.#scan = this.#compareAll();
     }
-    for (let bytes = 0; this.#scan !== undefined && bytes < bytesMax; ) {
+    for (let bytes = 0; this.#scan !== undefined && bytes < bytesMax;) {
       const { done, value } = this.#scan.next();
       if (done) this.#scan = undefined;
       else bytes += value;

@@ -237,7 +237,7 @@ export function* readText(input: RdbInput, into: Text): Steps {
 export function* skipLongText(input: RdbInput): Steps<boolean> {
   while (input.textLength() < 0) yield;
   if (input.textLength() <= input.stringBytesMax) return false;
-  for (let left = input.enterText(); ; ) {
+  for (let left = input.enterText(); ;) {
     const here = Math.min(left, input.end - input.at);
     input.at += here;
     left -= here;

@@ -35,7 +35,7 @@ class CountingClock implements Clock {
   /** Advances the time, and returns the number of wakeups meanwhile. */
   run(ms: number): number {
     this.wakeups = 0;
-    for (const endMs = this.#nowMs + ms; this.#nowMs < endMs; ) {
+    for (const endMs = this.#nowMs + ms; this.#nowMs < endMs;) {
       this.#nowMs++;
       for (const timer of this.#timers) {
         if (timer.dueMs > this.#nowMs) continue;

@@ -113,7 +113,7 @@ function selectNodes(field: Field, { bytes, root }: JsonDocument, meter: Meter):
     if (bytes[match] === tags.null) continue;
     nodes ??= [];
     const end = endOf(bytes, match);
-    for (let at = isList(field, bytes, match) ? payloadOf(bytes, match) : match; at < end; ) {
+    for (let at = isList(field, bytes, match) ? payloadOf(bytes, match) : match; at < end;) {
       meter.spend(stepsPerValue);
       if (bytes[at] !== tags.null) meter.checkMatches(nodes.push(at));
       at = endOf(bytes, at);

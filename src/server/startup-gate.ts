@@ -66,7 +66,7 @@ export class StartupGate {
   /** Resolves once the gate is open, `isWanted` returns false, or `catchUpMsMax` have passed since the data was loaded. */
   async outlastLoading(catchUpMsMax: number, isWanted: () => boolean): Promise<void> {
     const { clock, replica } = this.#server;
-    for (let sinceMs = clock.monotonicMs(); !this.isOpen && isWanted(); ) {
+    for (let sinceMs = clock.monotonicMs(); !this.isOpen && isWanted();) {
       if (replica.availability.isLoading) sinceMs = clock.monotonicMs();
       else if (clock.monotonicMs() - sinceMs >= catchUpMsMax) return;
       await new Promise((resolve) => this.whenOpen(resolve));

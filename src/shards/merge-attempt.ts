@@ -99,7 +99,7 @@ export class MergeAttempt {
   async #catchUp(data: ShardExport): Promise<void> {
     const { clock } = this.#parts.server;
     let shortestMs = Number.POSITIVE_INFINITY;
-    for (let stagnant = 0; stagnant < stagnantRoundsMax; ) {
+    for (let stagnant = 0; stagnant < stagnantRoundsMax;) {
       const [startMs, firstPart] = [clock.monotonicMs(), this.#sequence];
       await this.#sendRound(data, false);
       const elapsedMs = clock.monotonicMs() - startMs;
@@ -115,7 +115,7 @@ export class MergeAttempt {
     const { clock } = this.#parts.server;
     const parts = this.#partsOf(data.round(isLast));
     const window: { readonly part: ImportPart; readonly reply: Promise<ImportPosition> }[] = [];
-    for (let isRead = false; !isRead || window.length > 0; ) {
+    for (let isRead = false; !isRead || window.length > 0;) {
       this.#check(data);
       if (isRead || window.length === windowParts) {
         const { part, reply } = window.shift()!;

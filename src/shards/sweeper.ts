@@ -37,7 +37,7 @@ export class Sweeper {
   async #sweep(): Promise<void> {
     const { own, server } = this.#parts;
     await sleep(server.clock, delayMs);
-    for (let commands = 1, fastestMs = Number.POSITIVE_INFINITY; own.leads; ) {
+    for (let commands = 1, fastestMs = Number.POSITIVE_INFINITY; own.leads;) {
       const startMs = server.clock.monotonicMs();
       const hasMore = await Promise.all(Array.from({ length: commands }, () => own.change("SWEEP")));
       if (hasMore.includes(false)) return;

@@ -74,7 +74,7 @@ export class Ledger {
   /** Sends bursts of writes to one node until it is down or rejects them. */
   async #write(node: string): Promise<void> {
     const connection = new ClientConnection(node, this.#fleet.addressOf(node));
-    for (let isTaken = true; isTaken && connection.isOpen && !this.#isLeaving; ) {
+    for (let isTaken = true; isTaken && connection.isOpen && !this.#isLeaving;) {
       const timer = setTimeout(() => connection.close(), timeoutMs);
       const taken = await Promise.all(
         Array.from({ length: burst }, () => this.#add(connection, ++this.#last)),

@@ -71,7 +71,7 @@ export class Everything {
   }
 
   async #call(): Promise<void> {
-    for (let isClosed = false; !isClosed && !this.#isStopping; ) {
+    for (let isClosed = false; !isClosed && !this.#isStopping;) {
       const kind = this.#random.pick(kinds);
       const options = this.#options();
       const token = String(++this.#begun);

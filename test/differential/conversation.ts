@@ -116,7 +116,7 @@ export function cut(bytes: Buffer, seed: number): Buffer[] {
   // A short turn may be sent byte by byte, which interrupts the decoder at every possible point.
   const chunkMax = chance.pick(bytes.length < 400 ? [1, 7, 50] : [50, 500, 5_000, 50_000]);
   const chunks: Buffer[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const end = at + 1 + chance.below(chunkMax);
     chunks.push(bytes.subarray(at, end));
     at = end;

@@ -32,7 +32,7 @@ class Shrinker {
   async shrink(): Promise<void> {
     const { conversation, difference } = this.best;
     await this.#try(conversation.slice(0, difference.turn + 1));
-    for (let size = -1; size !== sizeOf(this.best.conversation) && this.#hasTime; ) {
+    for (let size = -1; size !== sizeOf(this.best.conversation) && this.#hasTime;) {
       size = sizeOf(this.best.conversation);
       await this.#fewer(this.best.conversation, (turns) => turns);
       for (let i = 0; i < this.best.conversation.length; i++) await this.#shrinkTurn(i);
@@ -66,7 +66,7 @@ class Shrinker {
   async #fewer<T>(list: readonly T[], conversationWith: (list: readonly T[]) => Conversation): Promise<void> {
     let kept = list;
     for (let size = Math.ceil(kept.length / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {
-      for (let at = 0; at < kept.length && this.#hasTime; ) {
+      for (let at = 0; at < kept.length && this.#hasTime;) {
         const less = [...kept.slice(0, at), ...kept.slice(at + size)];
         if (await this.#try(conversationWith(less))) kept = less;
         else at += size;

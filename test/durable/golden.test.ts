@@ -217,7 +217,7 @@ function linesOf(tables: Tables): string[] {
   const lines: string[] = [];
   const rows = new Rows(tables);
   for (let leaf = rows.firstLeaf(); leaf !== undefined; leaf = rows.nextLeaf())
-    for (leaf.toSlot(0); leaf.slot < leaf.count; ) {
+    for (leaf.toSlot(0); leaf.slot < leaf.count;) {
       const { at } = leaf;
       leaf.forward();
       // The upgrade of an older directory adds this row.

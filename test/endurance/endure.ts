@@ -145,7 +145,7 @@ async function visit(site: Site, one: Case, count: number, amount: number): Prom
 
 /** Measures until no process has freed memory or closed a file since the previous measurement. */
 async function settled(site: Site, phase: Phase): Promise<Samples> {
-  for (let before = await site.measure(phase); ; ) {
+  for (let before = await site.measure(phase); ;) {
     await sleep(300);
     const now = await site.measure(phase);
     if (growth(before, now).every((grown) => bytesOf(grown) > -noiseBytes / 2 && grown.files >= 0))

@@ -100,7 +100,7 @@ async function deleteAll({ engine }: EngineClient): Promise<void> {
   equal(await redis.call("DBSIZE"), 0);
 
   let received = 0;
-  for (let hasMore = true; hasMore; ) {
+  for (let hasMore = true; hasMore;) {
     const { events, fragment } = (await watch.next()).value!;
     ok(events.every(({ type, kv }) => type === deleteEvent && kv!.mod_revision === revision));
     received += events.length;
@@ -144,7 +144,7 @@ test("leases that expire in the same second do so in batches, none of which stal
   equal(client.run("DBSIZE").replace(":", ""), String(leases));
   client.now += 10_000;
   const parts: number[] = [];
-  for (let left = 1; left > 0; )
+  for (let left = 1; left > 0;)
     parts.push(
       countedMsOf(() => {
         left = client.engine.advance(client.now, limits.expiredPerTick);

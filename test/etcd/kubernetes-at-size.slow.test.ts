@@ -119,7 +119,7 @@ function startCacheLoad(cluster: Cluster, id: string) {
     errors,
     /** Writes more than `maxmemory`. */
     async fill(): Promise<void> {
-      for (let key = 0; key < 8_000; )
+      for (let key = 0; key < 8_000;)
         await Promise.all(Array.from({ length: 100 }, () => redis.set(`fill:${key++}`, value)));
     },
     evicted: async () => Number(/evicted_keys:(\d+)/.exec(await redis.info("stats"))![1]),

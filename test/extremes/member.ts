@@ -139,7 +139,7 @@ export function restored(engine: Engine): Engine {
   const image = new SnapshotImage(engine);
   const copy = new Engine(engine.keyspaces[0]!.hashKey);
   copy.beginLoading(image.revision, image.now, [], engine.version, engine.wallAheadMs);
-  for (let hasMore = true; hasMore; ) {
+  for (let hasMore = true; hasMore;) {
     hasMore = image.next(10_000);
     for (let chunk = image.take(); chunk !== undefined; chunk = image.take())
       loadChunk(copy, Buffer.concat(chunk));

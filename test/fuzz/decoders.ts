@@ -43,7 +43,7 @@ export interface Decoder {
 /** Splits bytes into chunks, as a network does. */
 function pieces(bytes: Buffer, random: Prng): Buffer[] {
   const found: Buffer[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const end = at + 1 + random.below(random.chance(0.5) ? 4 : bytes.length);
     found.push(bytes.subarray(at, end));
     at = end;

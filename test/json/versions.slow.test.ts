@@ -122,7 +122,7 @@ function run(random: Prng, bytes: number, rounds: number): void {
   }
 
   for (const reader of [engine, twin.engine].map((each) => new ChangeReader(each)))
-    for (let from = first + 1; from <= engine.revision; ) {
+    for (let from = first + 1; from <= engine.revision;) {
       const { changes, next } = reader.read(0, from, 10, ({ length }) => length === 1);
       for (const { key, revision, state, previous, isValueOmitted } of changes) {
         const expected = [revision - 1, revision].map((at) => versions.get(at)![keys.indexOf(String(key))]);

@@ -77,7 +77,7 @@ async function fill(client: RawClient, write: (i: number) => Line): Promise<numb
 }
 
 async function receive(watcher: RawClient, count: number): Promise<void> {
-  for (let seen = 0; seen < count; ) {
+  for (let seen = 0; seen < count;) {
     const [kind, , , changes] = (await watcher.reply()) as [string, number, number, unknown[]];
     assert.equal(kind, "changes");
     seen += changes.length;

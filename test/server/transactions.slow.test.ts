@@ -192,7 +192,7 @@ for (const [name, makeReplica] of replicas) {
     const increments = 25;
     await Promise.all(
       clients.map(async (client) => {
-        for (let done = 0; done < increments; ) {
+        for (let done = 0; done < increments;) {
           await client.call("WATCH", "sum");
           const sum = Number(await client.call("GET", "sum"));
           await client.call("MULTI");

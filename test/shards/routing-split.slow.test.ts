@@ -290,7 +290,7 @@ test("a learner's clients see all keys before and after it founds the new shard"
   const counters = Array.from({ length: 32 }, async () => {
     using client = await cluster.client("n1.1");
     // A command that is outstanding during the fork gets an error.
-    for (let size: Reply = ""; !isOver || typeof size !== "number"; ) {
+    for (let size: Reply = ""; !isOver || typeof size !== "number";) {
       size = await client.call("DBSIZE");
       if (typeof size === "number") assert.equal(size, 2);
     }

@@ -17,7 +17,7 @@ export class ReplyCounter {
 
   /** Returns whether all replies are complete. Throws on an error or nil, which means that the load is wrong. */
   push(chunk: Buffer): boolean {
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       if (this.#bytesLeft > 0) {
         const skipped = Math.min(this.#bytesLeft, chunk.length - at);
         this.#bytesLeft -= skipped;

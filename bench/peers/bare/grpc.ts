@@ -28,7 +28,7 @@ export function grpcReader(socket: Socket, submit: Submit): Reader {
 /** Returns a function that executes a sequence of puts, each with a key of under 128 bytes and a value. */
 export function grpcApply(store: Store): Apply {
   return (writes) => {
-    for (let at = 0; at < writes.length; ) {
+    for (let at = 0; at < writes.length;) {
       const keyAt = at + prefixBytes + 2;
       const keyEnd = keyAt + writes[keyAt - 1]!;
       // Skip the value's tag and its length, a varint.

@@ -135,7 +135,7 @@ export class AbsentWorker {
    * that had applied the push may have crashed.
    */
   async #take(producer: Connection, words: string[], key: string): Promise<Reply | undefined> {
-    for (let misses = 0; producer.isOpen; ) {
+    for (let misses = 0; producer.isOpen;) {
       const mayReturn = this.#parts
         .waiters()
         .some((each) =>

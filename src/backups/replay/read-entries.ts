@@ -63,7 +63,7 @@ export async function* readAllEntries(
   previousIndex: number,
   lastIndex: number = Number.POSITIVE_INFINITY,
 ): AsyncGenerator<Entry[]> {
-  for (let index = previousIndex; ; ) {
+  for (let index = previousIndex; ;) {
     for await (const batch of readEntries(history, index)) {
       index = batch.at(-1)!.index;
       if (batch[0]!.index <= lastIndex) yield batch.filter((entry) => entry.index <= lastIndex);

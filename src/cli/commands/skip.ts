@@ -113,7 +113,7 @@ async function nameInLog(
 function namesIn(payload: Buffer): string[] {
   const names: string[] = [];
   const reader = new BatchReader();
-  for (reader.begin(payload); reader.next(); ) names.push(loggedName(reader.args));
+  for (reader.begin(payload); reader.next();) names.push(loggedName(reader.args));
   return names;
 }
 

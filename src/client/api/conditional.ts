@@ -21,8 +21,7 @@ export type Comparison = "=" | "!=" | "<" | "<=" | ">" | ">=";
  * belongs to the `do` or the `else` branch.
  */
 export type Decision<Then extends readonly unknown[], Else extends readonly unknown[]> =
-  | { readonly held: true; readonly results: Then }
-  | { readonly held: false; readonly results: Else };
+  { readonly held: true; readonly results: Then } | { readonly held: false; readonly results: Else };
 
 /** Creates an empty transaction that appends its commands to `commands`. */
 type Begin = (commands: Command<unknown>[]) => Transaction;

@@ -4,13 +4,7 @@ import { KvClientError } from "../errors.ts";
 
 /** A value that a JSON document can hold. An integer outside the safe range of `number` is a bigint. */
 export type JsonValue =
-  | null
-  | boolean
-  | number
-  | bigint
-  | string
-  | JsonValue[]
-  | { [name: string]: JsonValue };
+  null | boolean | number | bigint | string | JsonValue[] | { [name: string]: JsonValue };
 
 /** Like `JSON.parse`, but passes the digits of each unsafe integer to `convert` instead of rounding it. */
 export function parseJson(text: string, convert: (digits: string) => unknown = BigInt): unknown {

@@ -68,7 +68,7 @@ export class Stream<T> extends Collection {
     const name = reverse ? "XREVRANGE" : "XRANGE";
     const end = reverse ? from : to;
     let start = reverse ? to : from;
-    for (let left = limit; left > 0; ) {
+    for (let left = limit; left > 0;) {
       const count = Math.min(left, pageSize);
       const words = [start, end, "COUNT", count];
       const page = await this.run<StreamEntry<T, A>[]>("read", name, words, readEntries, others);

@@ -79,7 +79,7 @@ export class Claims {
   /** Renews the claims three times per `takeOver`, until `end` is aborted. */
   async renewUntil(end: AbortSignal, renew: Renew): Promise<void> {
     const intervalMs = Math.min(Math.max(Math.ceil(this.#takeOverMs / 3), intervalMsMin), intervalMsMax);
-    for (let startMs = this.#client.monotonicMs(); ; ) {
+    for (let startMs = this.#client.monotonicMs(); ;) {
       await this.#client.until(startMs + intervalMs, end);
       if (end.aborted) break;
       startMs = this.#client.monotonicMs();

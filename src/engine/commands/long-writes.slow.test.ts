@@ -98,7 +98,7 @@ test("an image in progress has the state from before a long write", () => {
   const writing = new Writing(client, ["SUNIONSTORE", "a", "a", "b"]);
   const copy = new Engine([1, 2]);
   copy.beginLoading(image.revision, image.now, [], engine.version);
-  for (let hasMore = true; hasMore || !writing.isDone; ) {
+  for (let hasMore = true; hasMore || !writing.isDone;) {
     if (!writing.isDone) writing.next();
     hasMore = hasMore && image.next(100);
     for (let chunk = image.take(); chunk !== undefined; chunk = image.take())

@@ -198,7 +198,7 @@ export class EtcdWrites {
 
   *#applyDeleteRange({ from, to }: KeyRange): Steps {
     const { budget } = this.meter;
-    for (let rest = from; ; ) {
+    for (let rest = from; ;) {
       const keys: Buffer[] = [];
       let examined = 0;
       const examine = (each: Span): boolean => {

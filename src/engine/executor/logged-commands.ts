@@ -19,7 +19,7 @@ export interface LoggedCommand {
  */
 export function* loggedCommands(payload: Buffer): Generator<LoggedCommand> {
   const args = new Arguments();
-  for (let at = batchHeaderBytes; at < payload.length; ) {
+  for (let at = batchHeaderBytes; at < payload.length;) {
     const db = payload[at]!;
     at = readWholeCommand(payload, at + 1, args);
     if (isTransactionAt(args, 0)) yield* transaction(db, args);

@@ -62,7 +62,7 @@ function serveGroup(executor: Executor, ready: AwaitedKey, group: string, queue:
 function serveByType(executor: Executor, ready: AwaitedKey): void {
   const { state } = executor;
   const { db, key } = ready;
-  for (let after = 0; ; ) {
+  for (let after = 0; ;) {
     const keyspace = state.keyspaces[db]!;
     const handle = keyspace.find(key, 0, key.length);
     if (handle === 0) return;

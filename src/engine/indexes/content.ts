@@ -135,7 +135,7 @@ export class Content {
     let old = documents.entriesOf(id);
     const oldEnd = old + documents.entryCountOf(id) * entryWords;
     const end = count * entryWords;
-    for (let at = 0; at < end || old < oldEnd; ) {
+    for (let at = 0; at < end || old < oldEnd;) {
       const before = old < oldEnd ? stored[old]! : afterAllTerms;
       const after = at < end ? entries[at]! : afterAllTerms;
       if (before < after) {

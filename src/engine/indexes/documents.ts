@@ -177,7 +177,7 @@ function bytesOf(value: Section["value"]): number {
 /** Returns the index of the first entry whose term is not below `term`. The entries begin at `start`. */
 function seekEntry(words: Int32Array, start: number, term: number): number {
   let low = 0;
-  for (let high = words[start - headerWords + entryCountAt]!; low < high; ) {
+  for (let high = words[start - headerWords + entryCountAt]!; low < high;) {
     const middle = (low + high) >>> 1;
     if (words[start + middle * entryWords]! < term) low = middle + 1;
     else high = middle;

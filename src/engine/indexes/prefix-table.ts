@@ -46,7 +46,7 @@ export class PrefixTable<Owner> {
   forEachOwner(key: Span, visit: (owner: Owner, key: Span) => void): void {
     const { bytes, from, to } = key;
     let length = 0;
-    for (let node: Node<Owner> | undefined = this.#root; node !== undefined; ) {
+    for (let node: Node<Owner> | undefined = this.#root; node !== undefined;) {
       const { prefix, owners } = node;
       if (prefix.length > to - from) return;
       for (; length < prefix.length; length++) if (bytes[from + length] !== prefix.charCodeAt(length)) return;

@@ -132,7 +132,7 @@ export class SearchIndex {
         this.#refresh(handle, true);
       }
     };
-    for (this.#steps = 0; !this.isBuilt && this.#steps < steps && this.hasPages; ) {
+    for (this.#steps = 0; !this.isBuilt && this.#steps < steps && this.hasPages;) {
       const from = this.cursor;
       // A visit lowers the cursor if its document does not fit.
       this.cursor = Number.POSITIVE_INFINITY;

@@ -31,7 +31,7 @@ export function* accessChunks(accesses: Accesses, keyspaces: readonly Keyspace[]
   const { kind, epochMs } = accesses;
   if (kind === undefined || !Number.isFinite(epochMs)) return;
   for (const [db, keyspace] of keyspaces.entries())
-    for (let from = 0; from >= 0 && keyspace.records > 0 && accesses.kind === kind; ) {
+    for (let from = 0; from >= 0 && keyspace.records > 0 && accesses.kind === kind;) {
       const count = Math.min(keyspace.records, keysPerChunk);
       const chunk = Buffer.alloc(headerBytes + count * itemBytes);
       const view = viewOf(chunk);

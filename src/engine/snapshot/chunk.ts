@@ -189,7 +189,7 @@ export function* finishLoading(state: State): Iterable<void> {
 }
 
 function* recordSteps({ revision, keyspaces }: State, chunk: Buffer): Iterable<void> {
-  for (let at = 1; at < chunk.length; ) {
+  for (let at = 1; at < chunk.length;) {
     readRecord(chunk, at, revision);
     const { db, keyFrom, keyTo, valueTo } = location;
     const keyspace = keyspaces[firstDatabaseOf(chunk) + db] ?? refuse(at, "a record of no database");
@@ -275,7 +275,7 @@ function forEachIn(
       onRecord(at);
     }
   } else if (chunk[0] === sessionsKind) {
-    for (let at = 1; at < chunk.length; ) {
+    for (let at = 1; at < chunk.length;) {
       const { session, end } = readSession(chunk, at);
       onSession(at, session);
       at = end;

@@ -16,7 +16,7 @@ const headBytes = 2;
  * compared.
  */
 export function* journalChunks(db: number, journal: JournalReader): Generator<Buffer, void> {
-  for (let position = journal.head; position < journal.tail; ) {
+  for (let position = journal.head; position < journal.tail;) {
     const bytes = Buffer.allocUnsafeSlow(
       Math.max(limits.chunkBytes, headBytes + journal.at(position).length),
     );

@@ -18,7 +18,7 @@ export function reloadFault(state: State): string {
     state.version,
     state.wallAheadMs,
   );
-  for (let hasMore = true; hasMore; ) {
+  for (let hasMore = true; hasMore;) {
     hasMore = image.next(recordsPerStep);
     for (let chunk = image.take(); chunk !== undefined; chunk = image.take())
       loadChunk(copy, Buffer.concat(chunk));

@@ -38,7 +38,7 @@ export class RowsPart {
 
   /** Saves about `costMax` KiB. Returns false if more is left. */
   advance(costMax: number): boolean {
-    for (let cost = 0; this.#steps !== undefined; ) {
+    for (let cost = 0; this.#steps !== undefined;) {
       if (cost >= costMax && cost > 0) return false;
       const step = this.#steps.next();
       if (step.done) this.end();

@@ -168,7 +168,7 @@ export class Changes {
     const total = this.pendingCount;
     const packed = this.#packedCount > 0 ? this.#packed.splice(0) : undefined;
     this.#clear();
-    for (let first = 0; first < total; ) {
+    for (let first = 0; first < total;) {
       const batch = packed?.shift()?.unpack() ?? changes;
       if (batch !== changes) noteAllocation(batchBytes);
       for (const change of batch) change.revision = revision;

@@ -366,7 +366,7 @@ export class Leases implements LeaseLookup {
     this.#keys.fill(0);
     this.#initials.fill(0);
     const rows = this.#rows;
-    for (this.#seekFirst(tables.owners); rows.isAt(tables.owners); ) {
+    for (this.#seekFirst(tables.owners); rows.isAt(tables.owners);) {
       const { bytes, from, to } = rows.readKey(found);
       const db = bytes[from]!;
       const initial = initialOf(db, bytes, from + 1, to);

@@ -138,7 +138,7 @@ test("deleting a stream entry frees its fields, except in the last block", () =>
   const input = new RdbInput(dump, 2, dump.length);
   for (const text of [input.first, input.packed]) readText(input, text).next();
   const [pack, elements] = [new Listpack(input.packed, 0), [] as string[]];
-  for (const text = new Text(); pack.next(text); )
+  for (const text = new Text(); pack.next(text);)
     elements.push(text.bytes.toString("latin1", text.from, text.to).slice(0, 2));
   assert.equal(input.packed.bytes.readUInt16LE(input.packed.from + 4), elements.length);
   assert.equal(elements.join(" "), "2 2 1 f 0 2 0 0 vv 4 1 1 0 0 4 1 2 0 0 4 2 3 0 vv 4");

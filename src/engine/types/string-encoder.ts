@@ -31,7 +31,7 @@ export function* writeChunked(out: Output, string: StringReader): Iterable<void>
     out.length(encodedBytes);
   }
   out.length(length);
-  for (let at = 0; at < length; ) {
+  for (let at = 0; at < length;) {
     const isStored = seekPart(string, at);
     const size = string.end - at;
     if (isStored && isCompressed) writeLiterals(out, segment.bytes, segment.from, segment.to);

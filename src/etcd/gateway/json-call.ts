@@ -197,7 +197,7 @@ export class JsonCall implements Call, Output {
   #textOf(frames: Buffer, from: number, to: number): string {
     const { response, streamsResponses } = this.#method;
     let text = "";
-    for (let at = from; at < to; ) {
+    for (let at = from; at < to;) {
       const end = at + headBytes + frames.readUInt32BE(at + 1);
       const json = toJson(response, decode(response, frames, at + headBytes, end));
       text += streamsResponses ? `{"result":${json}}\n` : json;

@@ -230,7 +230,7 @@ test("the server acknowledges, resets and closes with the frames of RFC 9113", a
     push,
   );
   const frames: string[] = [];
-  for (let bytes = Buffer.from(text, "latin1"); bytes.length > 0; ) {
+  for (let bytes = Buffer.from(text, "latin1"); bytes.length > 0;) {
     const [end, type] = [9 + bytes.readUIntBE(0, 3), bytes[3]!];
     const payload = type === 1 || type === 4 ? "" : bytes.toString("hex", 9, Math.min(end, 17));
     frames.push(`type ${type} flags ${bytes[4]} stream ${bytes.readUInt32BE(5)} ${payload}`.trim());

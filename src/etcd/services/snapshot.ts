@@ -52,7 +52,7 @@ export class BackupSender {
     const digest = createHash("sha256");
     const buffer = Buffer.allocUnsafeSlow(blobBytes);
     const size = snapshot.bytes + paddingAfter(snapshot.bytes);
-    for (let at = 0; at < size && !call.isOver; ) {
+    for (let at = 0; at < size && !call.isOver;) {
       const blob =
         at < snapshot.bytes ? await readBackup(snapshot, at, buffer) : Buffer.alloc(size - snapshot.bytes);
       digest.update(blob);

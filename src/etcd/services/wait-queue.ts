@@ -71,7 +71,7 @@ export class WaitQueue {
    * waiting at another member.
    */
   async reachHead(first: QueueEntry): Promise<{ readonly place: QueueEntry; readonly revision: number }> {
-    for (let place = first; ; ) {
+    for (let place = first; ;) {
       const revision = await this.#reach(place);
       if (revision !== undefined) return { place, revision };
       // The entry is gone, for example because another call with the same lease shared and removed it. Join

@@ -78,7 +78,7 @@ export class Transcoder {
 
   /** Returns the text for the next bytes of the replies. */
   convert(bytes: Buffer): string {
-    for (let at = 0; at < bytes.length && !this.isComplete; )
+    for (let at = 0; at < bytes.length && !this.isComplete;)
       at = this.#bulkLeft > 0 ? this.#readBulk(bytes, at) : this.#readLine(bytes, at);
     const text = this.#text;
     this.#text = "";

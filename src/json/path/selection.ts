@@ -52,7 +52,7 @@ export class Selection {
   #applySegment(start: number, { isRecursive, selectors }: Segment): void {
     const bytes = this.#bytes;
     const end = isRecursive ? endOf(bytes, start) : start + 1;
-    for (let at = start; at < end; ) {
+    for (let at = start; at < end;) {
       this.#meter.spend(2 * stepsPerSkip);
       if (isContainer(bytes, at)) {
         for (const selector of selectors) this.#applySelector(at, selector);

@@ -55,7 +55,7 @@ export class Regex {
     let pending: State[] = [];
     let advanced: State[] = [];
     let before = -1;
-    for (let at = from; ; ) {
+    for (let at = from; ;) {
       const length = at < to ? sequenceLength(bytes[at]!, to - at) : 0;
       const code = length === 0 ? -1 : codePointAt(bytes, at, length);
       const round = ++this.#round;

@@ -137,7 +137,7 @@ function parseHeader(json: string): ArchiveHeader | undefined {
 /** Reads a file, but at most its first `bytesMax` bytes. */
 async function readStart(file: ReadableFile, bytesMax: number): Promise<Buffer> {
   const bytes = Buffer.allocUnsafe(Math.min(await file.size(), bytesMax));
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const read = await file.read(bytes, at, bytes.length - at, at);
     if (read === 0) return bytes.subarray(0, at);
     at += read;

@@ -30,7 +30,7 @@ export async function scanStoredLog(
     const isReadLater = (file: string): boolean => folder !== wal && walNames.has(basename(file));
     const onRecord: RecordVisitor = (record, bytes, at, place) =>
       isReadLater(place.file) ? undefined : visit(record, bytes, at, place);
-    for (let afterSegment = ""; ; ) {
+    for (let afterSegment = ""; ;) {
       const log = await scanLog({ ...options, folder, afterSegment, onRecord });
       const { segments, fault } = log;
       for (const { path, header } of segments) headers.set(path, header);

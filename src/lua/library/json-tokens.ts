@@ -113,7 +113,7 @@ export class JsonTokens {
     const text = this.#text;
     let result = "";
     this.at++;
-    for (let quote = this.#find('"'); ; ) {
+    for (let quote = this.#find('"'); ;) {
       const end = Math.min(quote, this.#backslash, this.#zero);
       spendBytes(end - this.at);
       const plain = text.slice(this.at, end);

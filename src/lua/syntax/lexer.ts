@@ -162,7 +162,7 @@ export class Lexer {
 
   #quoted(quote: string): string {
     let value = "";
-    for (let from = ++this.#at; ; ) {
+    for (let from = ++this.#at; ;) {
       const character = this.#text[this.#at];
       if (character === undefined) this.type = endOfText;
       if (character === undefined || character === "\n" || character === "\r") this.fail("unfinished string");

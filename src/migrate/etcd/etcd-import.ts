@@ -143,7 +143,7 @@ export class EtcdImport implements Source {
     let copies: Copy[] = [];
     let bytes = 0;
     let count = largeAtOnce;
-    for (let at = 0; at < steps.length; ) {
+    for (let at = 0; at < steps.length;) {
       const some = limitedBySize(steps.slice(at, at + count));
       at += some.length;
       const values = await this.#source.read(some.map(({ key }) => key.name));
@@ -242,7 +242,7 @@ function namesOnlyIn(one: readonly ListedKey[], other: readonly ListedKey[]): st
 
 /** Prefetches the next item while the caller processes the current one. */
 async function* prefetched<T>(items: AsyncGenerator<T, void, undefined>): AsyncGenerator<T, void, undefined> {
-  for (let next = items.next(); ; ) {
+  for (let next = items.next(); ;) {
     const item = await next;
     if (item.done === true) return;
     next = items.next();

@@ -58,7 +58,7 @@ export class EtcdTarget {
 
   /** Yields all key names in bytewise order, page by page. */
   async *names(): AsyncGenerator<readonly string[], void, undefined> {
-    for (let from = Buffer.from([0]); ; ) {
+    for (let from = Buffer.from([0]); ;) {
       const request = { key: from, range_end: Buffer.from([0]), limit: BigInt(pageKeys), keys_only: true };
       const { response } = await this.#ask("RANGE", ["RangeRequest", request], "RangeResponse");
       if (response.kvs.length > 0) yield response.kvs.map(({ key }) => key.toString("latin1"));

@@ -84,7 +84,7 @@ export class LiveSource implements EtcdSource {
     const keys: ListedKey[] = [];
     let revision = 0;
     let limit = pageKeysMin;
-    for (let from = Buffer.from([0]); ; ) {
+    for (let from = Buffer.from([0]); ;) {
       const page = await this.#range({
         key: from,
         range_end: Buffer.from([0]),

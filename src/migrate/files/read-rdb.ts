@@ -39,7 +39,7 @@ export function readRdb(
       isPreamble ? undefined : isStagingName,
     );
     const piece = Buffer.alloc(readBytes);
-    for (let at = 0; at < size && !(isPreamble && reader.isDone); ) {
+    for (let at = 0; at < size && !(isPreamble && reader.isDone);) {
       const count = await input.read(piece, 0, readBytes, at);
       if (count === 0) break;
       inFile(() => reader.add(piece.subarray(0, count)));

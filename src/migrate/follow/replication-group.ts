@@ -183,7 +183,7 @@ export class ReplicationGroup {
 
   /** Reads all known nodes, and then the nodes that the members of the group name. */
   async #readNodes(): Promise<void> {
-    for (let count = 0; count < this.#nodes.size; ) {
+    for (let count = 0; count < this.#nodes.size;) {
       const nodes = [...this.#nodes.values()].slice(count);
       count += nodes.length;
       await Promise.all(nodes.map((node) => node.refresh()));

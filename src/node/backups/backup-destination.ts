@@ -234,7 +234,7 @@ class BackupBucket implements BackupDestination {
 
 async function copy(snapshot: HeldSnapshot, out: DiskFile, throwIfClosed: () => void): Promise<void> {
   const buffer = Buffer.allocUnsafeSlow(limits.backupReadBytesMax);
-  for (let at = 0; at < snapshot.bytes; ) {
+  for (let at = 0; at < snapshot.bytes;) {
     throwIfClosed();
     const chunk = await readBackup(snapshot, at, buffer);
     await writeTo(out, [chunk], at);

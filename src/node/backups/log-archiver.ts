@@ -384,7 +384,7 @@ function notInLog(lastArchived: EntryId): string {
 /** Reads as many entries of a range as fit into one file. */
 async function readForFile(history: LogHistory, from: number, to: number): Promise<Entry[]> {
   const entries: Entry[] = [];
-  for (let bytes = 0; from + entries.length <= to; ) {
+  for (let bytes = 0; from + entries.length <= to;) {
     const more = await history.read(from + entries.length, to);
     if (more.length === 0) break;
     for (const entry of more) {

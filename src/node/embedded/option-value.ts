@@ -4,8 +4,7 @@ import type { SettingKey, SettingValues } from "../../settings/table.ts";
 
 /** The values that an option accepts for a setting. Undefined selects the default. */
 export type OptionValue<Key extends SettingKey> =
-  | (Key extends "maxmemoryPolicy" ? AnyPolicy : Written<SettingValues[Key]>)
-  | undefined;
+  (Key extends "maxmemoryPolicy" ? AnyPolicy : Written<SettingValues[Key]>) | undefined;
 
 /** Editors suggest the names. Programs may also pass a `string`, which is checked at run time. */
 type AnyPolicy = PolicyName | (string & {});

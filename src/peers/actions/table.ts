@@ -170,8 +170,7 @@ export type OperationActionName = NamesWith<{ reply: ControllerStatus }>;
 
 /** The request of an action as an argument list. It is optional if no field is required. */
 export type ActionArguments<Name extends ActionName> =
-  | [fields: RequestOf<Name>]
-  | (Empty extends RequestOf<Name> ? [] : never);
+  [fields: RequestOf<Name>] | (Empty extends RequestOf<Name> ? [] : never);
 
 /** Sends an action to a recipient that is already chosen. */
 export type AskAction = <Name extends ActionName>(

@@ -41,7 +41,7 @@ function* splitByPage(
   whole: Buffer,
   position: number,
 ): Generator<{ readonly page: number; readonly offset: number; readonly bytes: Buffer }> {
-  for (let at = 0; at < whole.length; ) {
+  for (let at = 0; at < whole.length;) {
     const offset = (position + at) % pageBytes;
     const bytes = whole.subarray(at, at + pageBytes - offset);
     yield { page: Math.floor((position + at) / pageBytes), offset, bytes };

@@ -119,7 +119,7 @@ class SystemTrash implements Trash {
     const { trashStepBytes, trashStepMs } = limits;
     const steps = Math.ceil((await file.stat()).size / trashStepBytes);
     const startMs = this.#clock.monotonicMs();
-    for (let done = 0; done < steps && this.#paced.has(folder) && (await this.#hasSpace()); ) {
+    for (let done = 0; done < steps && this.#paced.has(folder) && (await this.#hasSpace());) {
       done = Math.max(done + 1, Math.floor((this.#clock.monotonicMs() - startMs) / trashStepMs));
       await file.truncate(Math.max(0, steps - done) * trashStepBytes);
       await new Promise<void>((resolve) => this.#clock.after(trashStepMs, resolve, true));

@@ -26,7 +26,7 @@ export function textBody(text: string): Promise<Body> {
  */
 export function rangeBody(read: ReadInto, start: number, end: number, buffer: Buffer): Promise<Body> {
   return bodyOf(async function* () {
-    for (let at = start; at < end; ) {
+    for (let at = start; at < end;) {
       const piece = await read(at, buffer.subarray(0, end - at));
       at += piece.length;
       yield piece;

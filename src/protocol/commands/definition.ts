@@ -262,14 +262,7 @@ export type CommandGroup =
   | "cluster";
 
 export type AclCategory =
-  | "keyspace"
-  | "read"
-  | "admin"
-  | "dangerous"
-  | "connection"
-  | "list"
-  | "set"
-  | "sortedset";
+  "keyspace" | "read" | "admin" | "dangerous" | "connection" | "list" | "set" | "sortedset";
 
 /**
  * Redis key specification flags: the key is read (RO), modified (RW), overwritten (OW) or removed (RM),

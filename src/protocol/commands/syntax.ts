@@ -15,15 +15,7 @@ export interface SyntaxArgument {
 }
 
 export type SyntaxType =
-  | "key"
-  | "string"
-  | "integer"
-  | "double"
-  | "pattern"
-  | "unix-time"
-  | "pure-token"
-  | "oneof"
-  | "block";
+  "key" | "string" | "integer" | "double" | "pattern" | "unix-time" | "pure-token" | "oneof" | "block";
 
 /**
  * Parses the syntax of a command definition, which uses the notation of redis.io:

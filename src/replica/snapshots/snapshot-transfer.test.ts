@@ -130,7 +130,7 @@ async function save({ snapshots }: DataDirectory, index: number): Promise<void> 
   const image = new SnapshotImage(client.engine);
   const writer = await snapshots.create(metaOf(client.engine, index));
   writer.isUnthrottled = true;
-  for (let hasMore = true; hasMore; ) {
+  for (let hasMore = true; hasMore;) {
     hasMore = image.next(100);
     for (let chunk = image.take(); chunk !== undefined; chunk = image.take()) await writer.write(chunk);
   }
@@ -158,7 +158,7 @@ test("a snapshot is sent in pieces, verified and adopted", async () => {
   const pair = await Pair.open();
   const install = pair.install(7);
   pair.sender.send(install);
-  for (let pieces = 0; pair.ends.length === 0; ) {
+  for (let pieces = 0; pair.ends.length === 0;) {
     const message = await pair.next();
     if (message.type === "snapshotPiece") {
       assert.deepEqual([message.offset, message.bytes.length <= 100], [pieces * 100, true]);

@@ -230,7 +230,7 @@ export class Snapshotter {
     // A longer step means that the process was paused.
     const elapsedMs = (sinceMs: number): number =>
       Math.min(clock.monotonicMs() - sinceMs, limits.longPauseMs);
-    for (let hasMore = true; hasMore; ) {
+    for (let hasMore = true; hasMore;) {
       this.#throwIfAborted();
       let startMs = clock.monotonicMs();
       const untilMs = startMs + limits.imageMsPerTurn;

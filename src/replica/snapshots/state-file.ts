@@ -39,7 +39,7 @@ export async function writeState(
     await writer.begin(meta);
     const image = new SnapshotImage(engine);
     try {
-      for (let hasMore = true; hasMore; ) {
+      for (let hasMore = true; hasMore;) {
         hasMore = image.next(limits.imageRecordsPerTurn);
         for (let chunk = image.take(); chunk !== undefined; chunk = image.take()) await writer.write(chunk);
         await yieldToEventLoop(clock);

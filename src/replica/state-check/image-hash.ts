@@ -47,7 +47,7 @@ export class SnapshotImageHash {
 
   *#run(): Generator<void> {
     const { image } = this;
-    for (let hasMore = true; hasMore; ) {
+    for (let hasMore = true; hasMore;) {
       hasMore = image.next(limits.imageRecordsPerStep);
       for (let chunk = image.take(); chunk !== undefined; chunk = image.take()) yield* this.#addChunk(chunk);
       if (hasMore) yield;
@@ -69,7 +69,7 @@ export class SnapshotImageHash {
   }
 
   #addRecords(chunk: Buffer): void {
-    for (let at = 1; at < chunk.length; ) {
+    for (let at = 1; at < chunk.length;) {
       const end = recordEnd(chunk, at);
       this.#add(crc32(chunk, at, end, firstDatabaseOf(chunk)));
       at = end;
@@ -90,7 +90,7 @@ export class SnapshotImageHash {
   }
 
   #addSessions(chunk: Buffer): void {
-    for (let at = 1; at < chunk.length; ) {
+    for (let at = 1; at < chunk.length;) {
       const { session, end } = readSession(chunk, at);
       const seed = crcOfText(`${session.id} ${session.ttlMs} ${session.deadline} ${session.low}`);
       this.#add(seed);

@@ -111,7 +111,7 @@ function resolveReturned(
   const returned = new Map<string, Returned>();
   const paths = new SearchPaths();
   for (const list of lists) {
-    for (const args = new SearchArguments(list); !args.isDone; ) {
+    for (const args = new SearchArguments(list); !args.isDone;) {
       const identifier = args.text("RETURN");
       const name = args.accept("AS") ? args.text("AS") : identifier;
       if (returned.has(name)) continue;

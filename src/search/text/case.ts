@@ -24,7 +24,7 @@ function foldUtf8(text: string): string {
   // A character of two bytes may become one of three.
   const folded = Buffer.allocUnsafe(bytes.length + (bytes.length >> 1));
   let size = 0;
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const first = bytes[at]!;
     const length = first < 0x80 ? 0 : multibyteLength(bytes, at, bytes.length);
     if (length === 0) {

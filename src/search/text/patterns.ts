@@ -29,7 +29,7 @@ function fuzzyMatcherOf(word: string, edits: number): (text: string) => boolean 
     if (text === "" || text.length < count - edits || text.length > 4 * (count + edits)) return false;
     for (let column = 0; column <= edits; column++) row[column] = column;
     let read = 0;
-    for (let at = 0; at < text.length; ) {
+    for (let at = 0; at < text.length;) {
       const character = characterAt(text, at);
       at += lengthOf(character);
       if (++read > count + edits) return false;

@@ -8,7 +8,7 @@ import { foldCase } from "./case.ts";
 export function tagsOf(text: string, field: TagField): string[] {
   const { separator } = field;
   const tags: string[] = [];
-  for (let next = 0; next <= text.length; ) {
+  for (let next = 0; next <= text.length;) {
     let from = next;
     let to = separator === "" ? -1 : text.indexOf(separator, from);
     if (to < 0) to = text.length;

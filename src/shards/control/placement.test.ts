@@ -84,7 +84,7 @@ test("a new shard goes to the emptiest machines, and never has fewer voters than
 });
 
 test("the first leader of a new shard needs no transfer", () => {
-  for (let layout = "bac"; layout.length < 30; ) {
+  for (let layout = "bac"; layout.length < 30;) {
     const map = mapOf(layout);
     assert.equal(
       nextTransfer(map, () => true),

@@ -168,7 +168,7 @@ export function allMoves(
   standbys: readonly string[] = [],
 ): Move[] {
   const moves: Move[] = [];
-  for (let map = start; ; ) {
+  for (let map = start; ;) {
     const move = nextMove(map, available, drained, intendedVoters, vacated, standbys);
     if (move === undefined) return moves;
     moves.push(move);

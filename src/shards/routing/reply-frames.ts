@@ -40,7 +40,7 @@ export class ReplyFrames {
   /** Calls `onReply` for each reply that `chunk` completes. The replies refer to `chunk`, which must not change. */
   push(chunk: Buffer, onReply: (reply: Buffer) => void): void {
     let from = 0;
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       if (at === from && this.partialBytes === 0 && isOkAt(chunk, at)) {
         at += okReply.length;
         from = at;

@@ -102,7 +102,7 @@ export class FrameStream implements StreamHandler {
 
   /** Handles the complete frames in `bytes`, and returns the rest. */
   #parse(bytes: Buffer): Buffer {
-    for (let at = 0; ; ) {
+    for (let at = 0; ;) {
       const left = bytes.length - at;
       const size = headerBytes + (left < headerBytes ? 0 : bytes.readUInt32LE(at));
       if (size > limits.peerRelayBytesMax) this.closed();

@@ -33,7 +33,7 @@ export function documentsOf(state: State, schema: Schema, timeMs: number = state
     const copy = schema.keyType === "HASH" ? copyHash(state, handle) : copyJson(state, handle);
     documents.push({ key, revision: modifiedOf(arena, handle), ...copy });
   };
-  for (let cursor = keyspace.scan(0, 100, visit); cursor !== 0; ) cursor = keyspace.scan(cursor, 100, visit);
+  for (let cursor = keyspace.scan(0, 100, visit); cursor !== 0;) cursor = keyspace.scan(cursor, 100, visit);
   Object.assign(context, { now, estimate, hidesAllExpired });
   return documents;
 }

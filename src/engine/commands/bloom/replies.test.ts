@@ -105,7 +105,7 @@ test("RESP3 has booleans and maps", () => {
 
 function chunksOf(c: EngineClient, key: string): [number, Buffer][] {
   const chunks: [number, Buffer][] = [];
-  for (let iterator = 0; ; ) {
+  for (let iterator = 0; ;) {
     const chunk = c.reply("BF.SCANDUMP", key, iterator) as [number, Buffer];
     [iterator] = chunk;
     if (iterator === 0) return chunks;

@@ -91,7 +91,7 @@ function hasEtcdKeys(state: State): boolean {
   const visit = (handle: number): void => {
     isFound ||= isEtcdKey(keyspace.arena, handle) || mayBeEtcdKey(keyspace.arena, handle, unmarked);
   };
-  for (let hash = 0; hash >= 0 && !isFound; ) hash = keyspace.walk(hash, keysPerStep, visit);
+  for (let hash = 0; hash >= 0 && !isFound;) hash = keyspace.walk(hash, keysPerStep, visit);
   return isFound;
 }
 

@@ -98,7 +98,7 @@ export function readFieldOptions(x: Execution, syntax: FieldSyntax): FieldOption
     deadline: 0,
     hasDeadlineWord: false,
   };
-  for (let i = syntax.firstOption; i < x.args.count; ) {
+  for (let i = syntax.firstOption; i < x.args.count;) {
     i = x.args.is(i, "fields") ? readFieldList(x, i, found, syntax) : syntax.readOption(x, i, found);
     if (i === 0) return undefined;
   }

@@ -58,7 +58,7 @@ function hgetall(x: Execution): void {
   x.work += count * stepsPerElement;
   if (writeCompact(out)) x.work += out.bulkBytes;
   else {
-    for (let hasField = hash.first(); hasField; ) {
+    for (let hasField = hash.first(); hasField;) {
       hasField = hash.take(part, value);
       out.bulk(part.bytes, part.from, part.to, part.view);
       out.bulk(value.bytes, value.from, value.to, value.view);

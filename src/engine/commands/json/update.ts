@@ -84,7 +84,7 @@ export function forEachDistinct(
   const matchAt = (rank: number): number => (order === undefined ? rank : order[rank]!);
   let next = 0;
   const nextMatch = (): number => matchAt(next++);
-  for (let end = matches.length; end > 0; ) {
+  for (let end = matches.length; end > 0;) {
     const at = matches.at(matchAt(end - 1));
     let first = end - 1;
     while (first > 0 && matches.at(matchAt(first - 1)) === at) first--;

@@ -78,7 +78,7 @@ export class KeyWalk {
   *writeTo(out: ReplyWriter): Steps {
     const writer = this.#writer;
     out.array(this.count);
-    for (let written = 0; this.#chunks.length > 0; ) {
+    for (let written = 0; this.#chunks.length > 0;) {
       if (written >= writtenBytesMax) {
         yield;
         written = 0;

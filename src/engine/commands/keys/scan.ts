@@ -24,7 +24,7 @@ function scan(x: Execution): void {
     walk.advance(wanted.count);
     const next = nextCursor(walk, merge);
     x.work += walk.work;
-    for (const steps = reply(x.out, walk, wanted, next); steps.next().done !== true; );
+    for (const steps = reply(x.out, walk, wanted, next); steps.next().done !== true;);
   } else runWalk(x, walk, scanInBatches(x.out, walk, { ...wanted, merge }, x.state.limits.listingBytesMax));
 }
 
@@ -64,7 +64,7 @@ function hashOf(cursor: number, merge: number | undefined): number {
 function nextCursor(walk: KeyWalk, merge: number | undefined): number {
   if (merge === undefined) return walk.cursor;
   const rounded = (): number => walk.cursor - (walk.cursor % limits.shardsMax);
-  for (const from = rounded(); walk.cursor !== 0 && rounded() === from; ) walk.advance(1);
+  for (const from = rounded(); walk.cursor !== 0 && rounded() === from;) walk.advance(1);
   return walk.cursor === 0 ? 0 : mergedBit + rounded() + merge;
 }
 

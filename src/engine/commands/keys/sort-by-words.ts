@@ -49,7 +49,7 @@ function* sort(order: Uint32Array, items: SortKeys, budget: Budget): Steps {
       for (let i = from + 1; i < to; i++) if (budget.spend(insert(sorting, from, i, position))) yield;
       continue;
     }
-    for (let start = from; start < to; ) {
+    for (let start = from; start < to;) {
       const count = Math.min(to - start, budget.countUntilSpent(stepsPerRadixWord));
       readWords(sorting, start, start + count, position);
       start += count;
@@ -121,7 +121,7 @@ function isAscending(words: Uint32Array, from: number, to: number): boolean {
 /** Adds the ranges within [from, to) that have equal words, and whose keys continue, to `runs`. */
 function pushEqualRuns(sorting: Sorting, from: number, to: number, position: number, runs: number[]): void {
   const { words, items } = sorting;
-  for (let start = from; start < to; ) {
+  for (let start = from; start < to;) {
     const word = words[start]!;
     let end = start + 1;
     while (end < to && words[end] === word) end++;
@@ -149,7 +149,7 @@ function* sortRun(sorting: Sorting, from: number, to: number, budget: Budget): S
     if (((differing >>> shift) & (bucketOffsets.length - 1)) === 0) continue;
     if (budget.spend(bucketOffsets.length * stepsPerRadixBucket)) yield;
     placeBuckets(words, from, to, shift, bucketOffsets);
-    for (let start = from; start < to; ) {
+    for (let start = from; start < to;) {
       const count = Math.min(to - start, budget.countUntilSpent(stepsPerRadixMove));
       moveToBuckets(sorting, start, start + count, shift, bucketOffsets);
       start += count;

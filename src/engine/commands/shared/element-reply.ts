@@ -50,7 +50,7 @@ export class ElementReply {
    * reply with an error.
    */
   writeMany(elements: Elements, count: number): void {
-    for (let left = count; left > 0 && elements.isAtElement; ) {
+    for (let left = count; left > 0 && elements.isAtElement;) {
       const { pack } = elements;
       const countInPack = Math.min(left, pack.count - pack.slot);
       left -= countInPack;

@@ -306,7 +306,7 @@ function* eachMember(
   visit: (found: Span, score: number, source: Source) => boolean,
 ): GatherSteps {
   for (const source of sources) {
-    for (let rank = 0; rank < source.count; ) {
+    for (let rank = 0; rank < source.count;) {
       let shouldContinue = true;
       walked.open(keyspace, source.handle);
       const isAtEnd = walked.forEach(rank, source.count, (found, score) => {

@@ -31,7 +31,7 @@ export function* removeMembers(x: Execution, zset: SortedSet, rank: number, coun
   if (shouldRebuild(x, elements, count)) {
     const budget = new Budget(x);
     elements.replaceMembers(yield* indexOutside(elements, rank, count, budget));
-    for (let left = count; left > 0; ) {
+    for (let left = count; left > 0;) {
       const { bytes } = elements;
       elements.seekRank(rank);
       // This removes up to one leaf, whose size differs between members.
@@ -42,7 +42,7 @@ export function* removeMembers(x: Execution, zset: SortedSet, rank: number, coun
     }
     return;
   }
-  for (let left = count; left > 0; ) {
+  for (let left = count; left > 0;) {
     if (left < count) yield;
     const batchCount = Math.max(
       1,

@@ -79,7 +79,7 @@ interface Rest {
  */
 function replySome(x: Execution, rest: Rest, fields: number): boolean {
   const { walk: entries, isReversed, end, most } = rest;
-  for (let left = fields; left > 0 && x.out.bulkBytes <= x.state.limits.listingBytesMax; ) {
+  for (let left = fields; left > 0 && x.out.bulkBytes <= x.state.limits.listingBytesMax;) {
     const order = entries.id.compare(end);
     if (most === 0 || (isReversed ? order < 0 : order > 0)) return true;
     x.work += replyEntry(x.out, entries.block) + (3 + entries.block.fields) * stepsPerElement;

@@ -41,7 +41,7 @@ export function addUndelivered(x: Execution, stream: Stream, group: Group, entry
 export function countUndelivered(x: Execution, stream: Stream, group: Group, most: number): number {
   if (!findOwner(stream, group)) return 0;
   let count = 0;
-  for (id.fill(0); count < most && next(x, stream); ) if (walk.find(stream, id)) count++;
+  for (id.fill(0); count < most && next(x, stream);) if (walk.find(stream, id)) count++;
   return count;
 }
 
@@ -57,7 +57,7 @@ export function deliverUndelivered(
   if (!findOwner(stream, group)) return 0;
   const extra = minIdle < 0 ? 0 : 2;
   let count = 0;
-  for (id.fill(0); count < most && (count === 0 || !isBatchFull(x, x.out.bulkBytes)) && next(x, stream); ) {
+  for (id.fill(0); count < most && (count === 0 || !isBatchFull(x, x.out.bulkBytes)) && next(x, stream);) {
     const exists = walk.find(stream, id);
     if (exists) {
       count++;

@@ -126,7 +126,7 @@ function walkBack(a: Buffer, b: Buffer, lengths: Uint16Array, length: number): W
   const ranges: Range[] = [];
   const width = b.length + 1;
   let range: Range | undefined;
-  for (let i = a.length, j = b.length, rest = length; i > 0 && j > 0; ) {
+  for (let i = a.length, j = b.length, rest = length; i > 0 && j > 0;) {
     if (a[i - 1] !== b[j - 1]) {
       range = undefined;
       if (lengths[(i - 1) * width + j]! > lengths[i * width + j - 1]!) i--;

@@ -123,7 +123,7 @@ export class ShardExport {
     const width = 2 ** (hashBits - this.#rangeBits);
     const end = (range + 1) * width;
     const keys: Buffer[] = [];
-    for (let next = end - width; next >= 0 && next < end; )
+    for (let next = end - width; next >= 0 && next < end;)
       next = keyspace.walk(next, keysPerRange, (handle, hash) => {
         if (hash < end && !this.#state.shard.isForeign(keyspace, handle))
           keys.push(readKeyOf(keyspace.arena, handle, span).copy());

@@ -133,7 +133,7 @@ export class KeyExporter {
   *#insert(key: Buffer, size: number, { rank, count }: Run, tree: Tree, shape: Shape): Generator<void, void> {
     const batch = this.#batch;
     const { leaf } = tree;
-    for (let done = 0; done < count; ) {
+    for (let done = 0; done < count;) {
       this.#beginSplice(key, size + done, rank + done, 0);
       const from = batch.end;
       do {

@@ -1,8 +1,6 @@
 /** A value of `maxmemory-policy`. */
 export type PolicyName =
-  | `${"volatile" | "allkeys"}-${"lru" | "lrm" | "lfu" | "random"}`
-  | "volatile-ttl"
-  | "noeviction";
+  `${"volatile" | "allkeys"}-${"lru" | "lrm" | "lfu" | "random"}` | "volatile-ttl" | "noeviction";
 
 /** How keys are chosen for eviction: Redis' `maxmemory-policy`. */
 export interface EvictionPolicy {

@@ -203,7 +203,7 @@ export class DatabaseHistory {
    */
   #linkEarlier(keyspace: Keyspace, position: number, key: Span): void {
     const { journal } = this;
-    for (let next = position; ; ) {
+    for (let next = position; ;) {
       linked.read(journal.at(next).previous);
       const earlier = linked.exists ? this.#index.find(keyspace, linked.modified, key) : -1;
       if (earlier < 0 || journal.nextOf(earlier) >= 0) return;

@@ -70,7 +70,7 @@ export class JournalReader {
     const page = this.pages[firstIndexWhere(this.pages, (each) => each.firstRevision >= revision) - 1];
     if (page === undefined) return this.head;
     let low = 0;
-    for (let high = page.count; low < high; ) {
+    for (let high = page.count; low < high;) {
       const middle = (low + high) >>> 1;
       if (readNumberAt(page.memory.view, page.offsetOf(page.first + middle)) < revision) low = middle + 1;
       else high = middle;

@@ -89,7 +89,7 @@ export function elementId(keyspace: Keyspace, list: Place, { bytes, from, to }: 
 
 /** Whether `one` belongs to the left of `other`, according to the last pop of one of them while the other was in the list. */
 export function isLeftOf(one: ReturnedElement, other: ReturnedElement): boolean {
-  for (let [i, j] = [0, 0]; ; ) {
+  for (let [i, j] = [0, 0]; ;) {
     const [own, others] = [one[i]!, other[j]!];
     if (isEarlier(own, others)) {
       if ((other[++j]?.returnedAt ?? 0) <= own.revision) return own.isLeft;

@@ -164,7 +164,7 @@ test("pops in ranges have the same targets as pops that are tracked one by one, 
     const { context, saved, records, sources, setTime } = start();
     const random = new Prng(seed);
     let pops: Pop[] = [];
-    for (let step = 1; step < 50; ) {
+    for (let step = 1; step < 50;) {
       const { now } = setTime(context.now + Number(random.chance(0.2)));
       pops = fallenBack(pops, now);
       const [before, savedBefore] = [pops, [...saved]];

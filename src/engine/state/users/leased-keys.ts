@@ -20,7 +20,7 @@ export class LeasedKeys {
     const rows = this.#rows;
     // A row key consists of the lease ID, one byte for the database, and the key.
     const keyAt = id.length + 1;
-    for (let next = id; ; ) {
+    for (let next = id; ;) {
       rows.seek(tables.leased, seekKey.clear().rest(next, 0, next.length));
       if (!rows.isAt(tables.leased)) return true;
       const row = rows.readKey(found).copy();

@@ -164,7 +164,7 @@ for (const prefix of ["", "SEEN 0 1 "])
       }
       const value = "v".repeat(1_000);
       run(line.startsWith("X") ? `XADD s 1 f ${value}` : `RPUSH l ${value}`);
-      for (let before = 0; ; ) {
+      for (let before = 0; ;) {
         const served = replies().filter((reply) => reply.includes(value)).length;
         assert.ok(served - before <= 2, `${served - before} replies at once`);
         if (served === 7) break;

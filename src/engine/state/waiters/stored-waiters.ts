@@ -137,7 +137,7 @@ export class StoredWaiters {
   keysIn(db: number): string[] {
     const names: string[] = [];
     const rows = this.#rows;
-    for (rows.seek(tables.awaited, row.clear().byte(db)); rows.isAt(tables.awaited); ) {
+    for (rows.seek(tables.awaited, row.clear().byte(db)); rows.isAt(tables.awaited);) {
       rows.readKey(found);
       if (found.bytes[found.from] !== db) break;
       names.push(readText(found, 1).toString("latin1"));
@@ -154,7 +154,7 @@ export class StoredWaiters {
     const rows = this.#rows;
     const start = (): RowKey => row.clear().byte(db).text(key, 0, key.length).byte(groupReaders);
     const { length } = start();
-    for (rows.seek(tables.awaited, row); rows.isAt(tables.awaited); ) {
+    for (rows.seek(tables.awaited, row); rows.isAt(tables.awaited);) {
       if (!rows.readKey(found).beginsWith(start(), length)) break;
       const group = readText(found, length);
       groups.push(group.toString("latin1"));

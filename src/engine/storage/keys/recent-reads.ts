@@ -56,7 +56,7 @@ export class RecentReads {
   /** The position of the key's pair, or else of the last pair of its bucket. */
   #find(hash: number): number {
     let at = bucketOf(hash);
-    for (const last = at + bucketWords - 2; at < last && this.#pairs[at] !== hash; ) at += 2;
+    for (const last = at + bucketWords - 2; at < last && this.#pairs[at] !== hash;) at += 2;
     return at;
   }
 

@@ -29,7 +29,7 @@ export function leafOfNumber(nodes: Nodes, { root, height }: TreeRoot, number: n
 
 /** Returns the offset of an item's value in the page of its leaf. All values must be shorter than 64 KiB. */
 export function valueOfNumber(view: DataView, leaf: number, number: number): number {
-  for (let at = firstByte(leaf) + nodeHeaderBytes; ; ) {
+  for (let at = firstByte(leaf) + nodeHeaderBytes; ;) {
     const length = view.getUint8(at + 5);
     const isShort = length < shortTextEnd;
     const start = at + (isShort ? 6 : 8);

@@ -179,7 +179,7 @@ export class Tree {
    * the cost hardly depends on `count`.
    */
   removeRange(rank: number, count: number): void {
-    for (let left = count; left > 0; ) {
+    for (let left = count; left > 0;) {
       this.seekRank(rank);
       left -= this.#removeWhole(left) || this.remove(left);
     }

@@ -25,7 +25,7 @@ export function newHeader({
 /** Returns the layers of a filter after it has grown for `items` more items, or undefined if that is too large. */
 export function layersFor(header: FilterHeader, items: number): readonly FilterLayer[] | undefined {
   let layers: readonly FilterLayer[] | undefined = header.layers;
-  for (let left = items; layers !== undefined && header.isScaling; ) {
+  for (let left = items; layers !== undefined && header.isScaling;) {
     const last: FilterLayer = layers.at(-1)!;
     left -= last.capacity - last.items;
     if (left <= 0) break;

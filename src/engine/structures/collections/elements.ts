@@ -218,7 +218,7 @@ export class Elements {
   countWithin(rank: number, count: number, bytes: number): number {
     if (this.bytes <= bytes) return count;
     this.seekRank(rank);
-    for (let passed = 0, spaceBytes = bytes; passed < count && this.isAtElement; ) {
+    for (let passed = 0, spaceBytes = bytes; passed < count && this.isAtElement;) {
       const { pack } = this;
       const { at, slot } = pack;
       if (pack.end - at <= spaceBytes) pack.toSlot(pack.count);

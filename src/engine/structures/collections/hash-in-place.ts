@@ -34,7 +34,7 @@ export function findInPlace(arena: Arena, handle: number, field: Buffer, from: n
   const end = start + (word0 & lengthMask);
   const length = to - from;
   const other = viewOf(field);
-  for (let at = start + smallHeadBytes; at < end; ) {
+  for (let at = start + smallHeadBytes; at < end;) {
     const fieldLength = page.getUint8(at++);
     if (fieldLength >= shortTextEnd) return elsewhere;
     const value = at + fieldLength;

@@ -72,7 +72,7 @@ export class List {
       this.elements.empty();
       return;
     }
-    for (let left = count; left > 0; ) {
+    for (let left = count; left > 0;) {
       this.elements.seekRank(rank);
       left -= this.elements.remove(left);
     }

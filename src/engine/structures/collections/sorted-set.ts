@@ -168,7 +168,7 @@ export class SortedSet {
   /** Removes `count` elements, starting at `rank`. */
   removeRange(rank: number, count: number): void {
     const { elements } = this;
-    for (let left = count; left > 0; ) {
+    for (let left = count; left > 0;) {
       elements.seekRank(rank);
       left -= elements.remove(elements.isTree ? this.#removeMembers(left) : left);
     }

@@ -61,7 +61,7 @@ export function undeliveredAt(keyspace: Keyspace, args: Arguments, keyAt: number
 /** Whether the open block has a deleted entry whose fields were freed. */
 function hasEmptiedEntry(): boolean {
   if (block.deleted === 0) return false;
-  for (block.first(); block.fields > 0; ) if (!block.next()) return false;
+  for (block.first(); block.fields > 0;) if (!block.next()) return false;
   return true;
 }
 

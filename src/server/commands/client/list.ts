@@ -26,7 +26,7 @@ export function list(client: ClientContext, args: Arguments): void {
 
 async function readPages(ask: AskMember, filter: ClientFilter): Promise<string> {
   let lines = "";
-  for (let fromId: number | undefined = 0; fromId !== undefined; ) {
+  for (let fromId: number | undefined = 0; fromId !== undefined;) {
     const page: ReplyOf<"listClients"> = await ask("listClients", { filter, fromId });
     lines += page.lines;
     fromId = page.nextId;

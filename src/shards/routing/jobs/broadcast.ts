@@ -72,7 +72,7 @@ export class BroadcastJob extends Job {
 
   result(): Buffer | undefined {
     const replies: Buffer[] = [];
-    for (let slot = 0; slot < slotCount; ) {
+    for (let slot = 0; slot < slotCount;) {
       const result = this.#results.get(slot);
       if (result === undefined) return undefined;
       replies.push(result.reply);
