@@ -1,5 +1,5 @@
 # docker build -f deploy/Dockerfile -t kvorum .
-FROM node:24-alpine AS build
+FROM node:26-alpine AS build
 WORKDIR /source
 COPY . .
 # The tarball omits the V8 code cache, which fits only the Node.js that has built it. Both stages have that Node.js.
@@ -7,7 +7,7 @@ RUN npm ci --no-audit --no-fund && mkdir /package && npm pack --ignore-scripts -
   && mkdir /app && npm install --prefix /app --omit=dev --no-audit --no-fund /package/*.tgz \
   && cp dist/cli/*.cache /app/node_modules/kvorum/dist/cli
 
-FROM node:24-alpine
+FROM node:26-alpine
 COPY --from=build /app /app
 RUN ln -s /app/node_modules/.bin/kvorum /usr/local/bin/kvorum && mkdir /data && chown 1000:1000 /data
 # The user "node". Kubernetes can verify runAsNonRoot only for a numeric ID.

@@ -21,7 +21,7 @@ const chunks = await bundle({
   splitting: true,
   define: { "import.meta.dirname": "__dirname" },
 });
-// Node.js 20 has a code cache only for scripts, so the bundle is a function that `launcher.ts` calls.
+// `vm` has a stable code cache only for scripts, so the bundle is a function that `launcher.ts` calls.
 const source = toAscii(await linkChunks(chunks, "main.js"));
 const name = `kvorum-${createHash("sha256").update(source).digest("hex").slice(0, 8)}.js`;
 const [launcher] = await bundle({

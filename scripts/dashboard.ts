@@ -31,11 +31,10 @@ if (!existsSync(mark) || readFileSync(mark, "utf8") !== from) {
   const { build } = await import("vite");
   await build({
     ...{ configFile: false, root: join(root, "dashboard"), base: "./", logLevel: "warn" },
-    esbuild: { jsx: "automatic", jsxImportSource: "preact" },
     build: {
       ...{ outDir: output, emptyOutDir: true, target: "es2022", modulePreload: false, assetsInlineLimit: 0 },
-      rollupOptions: {
-        output: { entryFileNames: "page.js", assetFileNames: "page.[ext]", inlineDynamicImports: true },
+      rolldownOptions: {
+        output: { entryFileNames: "page.js", assetFileNames: "page.[ext]", codeSplitting: false },
       },
     },
   });

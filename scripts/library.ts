@@ -17,7 +17,6 @@ const entryPoints = readEntryPoints();
 const chunks = await bundle({
   entryPoints: entryPoints.map(({ name, module }) => ({ in: `${module}.js`, out: name })),
   splitting: true,
-  inject: ["./scripts/dispose-symbols.js"],
   plugins: [inlineAssets],
 });
 

@@ -167,6 +167,7 @@ export const sharedProcesses: readonly string[] = [
   "src/etcd/http2/connection.",
   "test/durable/trash.",
   "test/golden.",
+  "test/lists.",
   "test/durable/golden.",
   "test/new-command.",
   "test/replica/new-command.",

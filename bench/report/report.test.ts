@@ -88,7 +88,7 @@ test("quick runs and runs with other servers cannot be published", () => {
 });
 
 test("only results of the container image's Node.js release can be published", () => {
-  assert.throws(() => publish({ ...results, rows: [] }), /measure again with Node\.js 24/);
+  assert.throws(() => publish({ ...results, rows: [] }), /measure again with Node\.js 26/);
 });
 
 test("the README's table has the lines of --headline, which the manual shows too", () => {

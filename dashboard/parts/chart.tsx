@@ -36,7 +36,7 @@ const steps = [0.1, 1, 10, 100, 1e3, 1e4, 1e5, 1e6].flatMap((unit) => [unit, 2 *
 export function Chart({ title, now, age, remark, times, lines, format }: ChartProps) {
   const container = useRef<HTMLDivElement>(null);
   const caption = useRef<HTMLParagraphElement>(null);
-  const plot = useRef<uPlot>();
+  const plot = useRef<uPlot | undefined>(undefined);
   const shown = useRef({ lines, format, remark });
   shown.current = { lines, format, remark };
   const names = lines.map(({ name }) => name).join(" ");

@@ -60,7 +60,7 @@ export class SeedThread {
         if (message === "started") timer = setTimeout(resolve, this.#timeoutMs, undefined);
         else resolve(message);
       });
-      worker.once("error", (error) => ended(`The thread has failed: ${error.stack ?? error}`));
+      worker.once("error", (error: Error) => ended(`The thread has failed: ${error.stack ?? error}`));
       worker.once("exit", (code) => ended(`The thread has ended with ${code}.`));
       worker.postMessage(task);
     });

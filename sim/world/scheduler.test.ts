@@ -9,7 +9,7 @@ import { Trace } from "./trace.ts";
 test("events happen in the order of their times, and those of one time as they were planned", async () => {
   const times = fc.array(fc.nat(20), { maxLength: 200 });
   await fc.assert(
-    fc.asyncProperty(times, async (list) => {
+    fc.property(times, async (list) => {
       const scheduler = new Scheduler(new Trace());
       const seen: [number, number][] = [];
       for (const [i, atMs] of list.entries()) scheduler.at(atMs, () => void seen.push([scheduler.nowMs, i]));

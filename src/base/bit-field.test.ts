@@ -11,10 +11,10 @@ function whole(bytes: Uint8Array): bigint {
   return BigInt(`0x${Buffer.from(bytes).toString("hex")}`);
 }
 
-test("a number of any width is read and written at any bit, and no other bit changes", () => {
+test("a number of any width is read and written at any bit, and no other bit changes", async () => {
   const bits = fc.uint8Array({ minLength: size, maxLength: size });
   const given = fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n);
-  fc.assert(
+  await fc.assert(
     fc.property(bits, given, fc.integer({ min: 1, max: 64 }), fc.nat(100), (bytes, number, width, offset) => {
       const after = BigInt(size * 8 - offset - width);
       const before = whole(bytes);

@@ -24,8 +24,8 @@ const place = value.chain((bytes) =>
   }),
 );
 
-test("counting and finding bits matches a bit-by-bit reference", () => {
-  fc.assert(
+test("counting and finding bits matches a bit-by-bit reference", async () => {
+  await fc.assert(
     fc.property(place, ({ bytes, start, range }) => {
       const page = Buffer.alloc(512, 0xa5);
       page.set(bytes, start);

@@ -53,10 +53,10 @@ function means(pattern: string, text: string): boolean {
   return means(rest, text) || (text !== "" && means(pattern, text.slice(1)));
 }
 
-test("backtracking to only the last star gives the same result as full backtracking", () => {
+test("backtracking to only the last star gives the same result as full backtracking", async () => {
   const pattern = fc.string({ unit: fc.constantFrom("a", "b", "?", "*"), maxLength: 10 });
   const text = fc.string({ unit: fc.constantFrom("a", "b"), minLength: 1, maxLength: 12 });
-  fc.assert(
+  await fc.assert(
     fc.property(pattern, text, (p, t) => assert.equal(matches(p, t), means(p, t))),
     { numRuns: 5000 },
   );

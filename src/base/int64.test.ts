@@ -50,8 +50,8 @@ test("text that Redis does not accept as a number is rejected", () => {
   for (const text of wrong) assert.equal(parse(text), undefined, JSON.stringify(text));
 });
 
-test("every 64-bit integer round-trips through text", () => {
-  fc.assert(
+test("every 64-bit integer round-trips through text", async () => {
+  await fc.assert(
     fc.property(int64, (value) => {
       const read = parse(String(value))!;
       assert.equal(BigInt(read), value);
@@ -60,8 +60,8 @@ test("every 64-bit integer round-trips through text", () => {
   );
 });
 
-test("sums are exact, and undefined beyond 64 bits", () => {
-  fc.assert(
+test("sums are exact, and undefined beyond 64 bits", async () => {
+  await fc.assert(
     fc.property(int64, int64, (a, b) => {
       const sum = addInt64(parse(String(a))!, parse(String(b))!);
       const wide = a + b;

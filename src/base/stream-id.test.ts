@@ -35,8 +35,8 @@ test("IDs are parsed as in Redis", () => {
   for (const text of [...wrong, "1".repeat(128)]) assert.equal(parse(text), "no id", JSON.stringify(text));
 });
 
-test("IDs can be incremented and decremented, and sort in byte order", () => {
-  fc.assert(
+test("IDs can be incremented and decremented, and sort in byte order", async () => {
+  await fc.assert(
     fc.property(ids, ids, (a, b) => {
       const [one, other] = [idOf(a), idOf(b)];
       const order = numberOf(a) < numberOf(b) ? -1 : numberOf(a) > numberOf(b) ? 1 : 0;
@@ -57,8 +57,8 @@ test("IDs can be incremented and decremented, and sort in byte order", () => {
   );
 });
 
-test("an ID can be expressed as a base ID plus deltas", () => {
-  fc.assert(
+test("an ID can be expressed as a base ID plus deltas", async () => {
+  await fc.assert(
     fc.property(ids, ids, (a, b) => {
       const [one, other] = [idOf(a), idOf(b)];
       const [time, sequence] = [BigInt(one.timeSince(other)), BigInt(one.sequenceSince(other))];

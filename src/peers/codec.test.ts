@@ -37,7 +37,7 @@ function forged(kind: number, body: Buffer, length = body.length): Buffer {
   return Buffer.concat([head, body]);
 }
 
-test("every kind of message round-trips for any split of the bytes", () => {
+test("every kind of message round-trips for any split of the bytes", async () => {
   const seen = new Set<string>();
   const property = fc.property(
     fc.array(anyMessage, { minLength: 1, maxLength: 5 }),
@@ -47,28 +47,28 @@ test("every kind of message round-trips for any split of the bytes", () => {
       assert.deepEqual(decoded(Buffer.concat(messages.map(sent)), cuts), { messages });
     },
   );
-  fc.assert(property, { numRuns: 2_000 });
+  await fc.assert(property, { numRuns: 2_000 });
   assert.deepEqual([...seen].sort(), [...messageKinds].sort());
 });
 
-test("a split at every byte changes nothing", () => {
-  const messages = fc.sample(anyMessage, { numRuns: 40, seed: 7 });
+test("a split at every byte changes nothing", async () => {
+  const messages = await fc.sample(anyMessage, { numRuns: 40, seed: 7 });
   const bytes = Buffer.concat(messages.map(sent));
   const everywhere = Array.from({ length: bytes.length }, (_, i) => i);
   assert.deepEqual(decoded(bytes, everywhere), { messages });
   for (const cut of everywhere) assert.equal(decoded(bytes, [cut]).messages.length, messages.length);
 });
 
-test("a frame names the Raft group of its sender", () => {
-  const message = fc.sample(anyMessage, { numRuns: 1, seed: 3 })[0]!;
+test("a frame names the Raft group of its sender", async () => {
+  const message = (await fc.sample(anyMessage, { numRuns: 1, seed: 3 }))[0]!;
   const tags: number[] = [];
   const decoder = new PeerDecoder(ends, () => tags.push(decoder.groupTag));
   for (const group of [0, 1, 300, 65_535]) decoder.push(Buffer.concat(encodeFrame(message, group)));
   assert.deepEqual(tags, [0, 1, 300, 65_535]);
 });
 
-test("every single-bit flip is detected", () => {
-  const frame = sent(fc.sample(anyMessage, { numRuns: 1, seed: 3 })[0]!);
+test("every single-bit flip is detected", async () => {
+  const frame = sent((await fc.sample(anyMessage, { numRuns: 1, seed: 3 }))[0]!);
   for (let bit = 0; bit < frame.length * 8; bit++) {
     const bad = Buffer.from(frame);
     bad[bit >> 3]! ^= 1 << (bit & 7);
@@ -78,8 +78,8 @@ test("every single-bit flip is detected", () => {
   }
 });
 
-test("nothing is accepted from a stream after damage", () => {
-  const good = sent(fc.sample(anyMessage, { numRuns: 1, seed: 3 })[0]!);
+test("nothing is accepted from a stream after damage", async () => {
+  const good = sent((await fc.sample(anyMessage, { numRuns: 1, seed: 3 }))[0]!);
   const bad = Buffer.from(good);
   bad[bad.length - 1]! ^= 1;
   const decoder = new PeerDecoder(ends, () => assert.fail("nothing is taken"));
@@ -192,14 +192,14 @@ test("a length is validated before memory is allocated for it", () => {
   assert.deepEqual([push(limits.logPayloadBytesMax), allocations.bytes > before], [true, true]);
 });
 
-test("malicious bodies with valid checksums yield only a damage report or a message", () => {
+test("malicious bodies with valid checksums yield only a damage report or a message", async () => {
   const kinds = fc.constantFrom(1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 32, 33, 34, 35, 36, 37, 38, 255);
   const bytes = fc.oneof(fc.uint8Array({ maxLength: 80 }), nearlyRight());
   const property = fc.property(kinds, bytes, fc.nat(100), (kind, body, cut) => {
     const { messages, damage } = decoded(forged(kind, Buffer.from(body)), [cut]);
     assert.equal(messages.length, damage === undefined ? 1 : 0);
   });
-  fc.assert(property, { numRuns: 5_000 });
+  await fc.assert(property, { numRuns: 5_000 });
 });
 
 /** Bodies of real messages with some bytes changed. */
@@ -213,7 +213,7 @@ function nearlyRight(): fc.Arbitrary<Uint8Array> {
     });
 }
 
-test("malicious streams end with exactly one reason", () => {
+test("malicious streams end with exactly one reason", async () => {
   const property = fc.property(
     fc.uint8Array({ minLength: headBytes, maxLength: 500 }),
     fc.array(fc.nat(500)),
@@ -223,7 +223,7 @@ test("malicious streams end with exactly one reason", () => {
       assert.equal(damage, "the frame header has a wrong checksum");
     },
   );
-  fc.assert(property, { numRuns: 1_000 });
+  await fc.assert(property, { numRuns: 1_000 });
 });
 
 function kindOf(message: PeerMessage): string {

@@ -404,7 +404,7 @@ test("a replayed greeting does not authenticate", async () => {
   let connections = 0;
   const middle = net.createServer((socket) => {
     const onward = net.connect(one.port, "127.0.0.1");
-    if (connections++ === 0) socket.on("data", (bytes) => said.push(bytes));
+    if (connections++ === 0) socket.on("data", (bytes: Buffer) => said.push(bytes));
     socket.pipe(onward).pipe(socket);
     for (const end of [socket, onward]) end.on("error", () => {});
   });

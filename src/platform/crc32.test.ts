@@ -5,14 +5,14 @@ import { crc32 as zlibCrc32 } from "node:zlib";
 import { fc } from "../../test/support/fast-check.ts";
 import { crc32 } from "./crc32.ts";
 
-test("checksums match zlib for any length, offset and seed", () => {
+test("checksums match zlib for any length, offset and seed", async () => {
   const range = fc.tuple(
     fc.uint8Array({ maxLength: 1000 }),
     fc.nat(50),
     fc.nat(50),
     fc.integer({ min: 0, max: 0xffffffff }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(range, ([bytes, before, after, seed]) => {
       const from = Math.min(before, bytes.length);
       const to = Math.max(from, bytes.length - after);

@@ -18,11 +18,11 @@ const rareCollections = "--heap-growing-percent=300";
 const noHelperThreads: readonly string[] = ["--no-concurrent-marking", "--no-parallel-scavenge"];
 
 /** V8's flags are not a stable interface, so later releases of Node.js keep their defaults. */
-const nodeMajorMax = 24;
+const nodeMajorMax = 26;
 
 /** Configures V8's garbage collector for a process that runs nothing but a node. Call it once, at startup. */
 export function tuneGarbageCollector(): void {
-  // Node.js 26 has a larger pool, of which each cached log entry could keep a whole block.
+  // Each cached log entry could keep a whole block of the default pool, which has 64 KiB.
   Buffer.poolSize = Math.min(Buffer.poolSize, pooledBytes);
   const flags = collectorFlags(
     Number.parseInt(process.versions.node, 10),

@@ -69,8 +69,7 @@ test("a collection returns the pages of a large heap to the system", () => {
     systemProcess.heap.allocatedBytes();
     const before = systemProcess.residentBytes();
     globalThis.objects = undefined;
-    // Node.js 20 finishes freeing the pages in the next collection.
-    for (let i = 0; i < 2; i++) systemProcess.heap.collect();
+    systemProcess.heap.collect();
     console.log(before - systemProcess.residentBytes());`;
   const args = ["--max-semi-space-size=1", "--input-type=module", "--eval", program];
   const freedBytes = Number(execFileSync(process.execPath, args));

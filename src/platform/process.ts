@@ -93,27 +93,16 @@ export const systemProcess: HostProcess = {
     collect,
     allocate: allocateReleasable,
   },
-  cpuSeconds() {
-    const { user, system } = process.cpuUsage();
-    return { user: user / 1e6, system: system / 1e6 };
-  },
-  threadCpuSeconds,
+  cpuSeconds: () => secondsOf(process.cpuUsage()),
+  // Bun lacks this function.
+  threadCpuSeconds: () => process.threadCpuUsage && secondsOf(process.threadCpuUsage()),
   loopUsage: realLoopUsage,
   executable: process.execPath,
   watchLoop,
 };
 
-/** Before Node.js 22.19, only Linux reports the CPU time of a thread, in hundredths of a second. */
-function threadCpuSeconds(): ReturnType<HostProcess["cpuSeconds"]> | undefined {
-  const usage = (process as { threadCpuUsage?(): NodeJS.CpuUsage }).threadCpuUsage?.();
-  if (usage !== undefined) return { user: usage.user / 1e6, system: usage.system / 1e6 };
-  try {
-    const stat = readFileSync("/proc/thread-self/stat", "latin1");
-    const [user, system] = stat.slice(stat.lastIndexOf(")")).split(" ").slice(12);
-    return { user: Number(user) / 100, system: Number(system) / 100 };
-  } catch {
-    return undefined;
-  }
+function secondsOf({ user, system }: NodeJS.CpuUsage): ReturnType<HostProcess["cpuSeconds"]> {
+  return { user: user / 1e6, system: system / 1e6 };
 }
 
 let gc: NodeJS.GCFunction | undefined = globalThis.gc;
@@ -130,7 +119,7 @@ function collect(): void {
     setFlagsFromString("--no-expose-gc");
   }
   gc();
-  // From Node.js 22 on, an ordinary collection keeps the freed pages resident, where buffers cannot reuse them.
+  // An ordinary collection keeps the freed pages resident, where buffers cannot reuse them.
   if (heapPeakBytes - getHeapStatistics().total_heap_size >= returnedBytesMin) {
     gc({ type: "major", execution: "sync", flavor: "last-resort" });
     heapPeakBytes = 0;

@@ -78,9 +78,9 @@ function written(out: ReplyWriter): string {
   return out.buffer.toString("latin1", 0, out.length);
 }
 
-test("a cached reply equals the original reply in either protocol", () => {
+test("a cached reply equals the original reply in either protocol", async () => {
   const kept = new KeptReplyWriter();
-  fc.assert(
+  await fc.assert(
     fc.property(anyReply, fc.constantFrom(2, 3), (write, protocol) => {
       const [direct, again] = [new ReplyWriter(), new ReplyWriter()];
       direct.protocol = protocol;

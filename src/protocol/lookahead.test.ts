@@ -43,7 +43,7 @@ test("skips the database byte between the commands of a log entry", () => {
   );
 });
 
-test("stays within its range and makes progress, whatever the input", () => {
+test("stays within its range and makes progress, whatever the input", async () => {
   const piece = fc.constantFrom(
     "*2\r\n",
     "$1\r\n",
@@ -55,7 +55,7 @@ test("stays within its range and makes progress, whatever the input", () => {
     "\xff",
     encode("GET", "a"),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(piece, { minLength: 1, maxLength: 60 }), fc.nat(), (pieces, cut) => {
       const input = pieces.join("");
       const end = 1 + (cut % input.length);

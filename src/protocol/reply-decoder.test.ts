@@ -6,8 +6,8 @@ import { type Reply, ReplyError, Verbatim } from "./reply.ts";
 import { BROKEN, type BulkForm, PARTIAL, PUSH, REPLY, ReplyDecoder } from "./reply-decoder.ts";
 import { ReplyWriter } from "./reply-writer.ts";
 
-test("every reply round-trips when split at any offset", () => {
-  fc.assert(
+test("every reply round-trips when split at any offset", async () => {
+  await fc.assert(
     fc.property(replies("bytes"), (reply) => {
       const bytes = encodeReply(reply);
       for (let cut = 0; cut <= bytes.length; cut++) {
@@ -20,9 +20,9 @@ test("every reply round-trips when split at any offset", () => {
   );
 });
 
-test("a pipeline of replies in random chunks comes out in order", () => {
+test("a pipeline of replies in random chunks comes out in order", async () => {
   const chunkSizes = fc.array(fc.integer({ min: 1, max: 50 }), { minLength: 1, maxLength: 20 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(replies("text"), { maxLength: 20 }), chunkSizes, (list, sizes) => {
       const bytes = Buffer.concat(list.map(encodeReply));
       assert.deepStrictEqual(decodeAll(chunksOf(bytes, sizes), "text"), list);
@@ -115,9 +115,9 @@ test("invalid RESP is rejected with a reason, and the error is permanent", () =>
   }
 });
 
-test("the decoder never throws on any input, and the result is the same for every split", () => {
+test("the decoder never throws on any input, and the result is the same for every split", async () => {
   const piece = fc.constantFrom(..."$*%~>|+-:,#_(=!", "\r\n", "1", "2", "-1", "t", "inf", "txt:a", "x", "\0");
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(piece, { maxLength: 30 }), fc.integer({ min: 1, max: 5 }), (pieces, size) => {
       const bytes = Buffer.from(pieces.join(""));
       assert.deepStrictEqual(outcomeOf(chunksOf(bytes, [size])), outcomeOf([bytes]));

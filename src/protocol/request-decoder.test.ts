@@ -48,8 +48,8 @@ function cut(bytes: Buffer, places: readonly number[]): Buffer[] {
 const argument = fc.uint8Array({ maxLength: 40 }).map((bytes) => Buffer.from(bytes));
 const command = fc.array(argument, { minLength: 1, maxLength: 40 });
 
-test("commands round-trip however their bytes are split", () => {
-  fc.assert(
+test("commands round-trip however their bytes are split", async () => {
+  await fc.assert(
     fc.property(
       fc.array(command, { maxLength: 12 }),
       fc.array(fc.nat(), { maxLength: 30 }),

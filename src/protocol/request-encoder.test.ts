@@ -15,9 +15,9 @@ test("infinity is spelled as Redis reads it", () => {
   assert.equal(encodeRequest([Infinity, -Infinity]).toString(), "*2\r\n$3\r\ninf\r\n$4\r\n-inf\r\n");
 });
 
-test("integers and pre-encoded values are accepted as arguments", () => {
+test("integers and pre-encoded values are accepted as arguments", async () => {
   const digits = fc.oneof(fc.nat(), fc.maxSafeNat(), fc.constantFrom(0, 9, 10, 99, 100, 2 ** 53 - 1));
-  fc.assert(
+  await fc.assert(
     fc.property(digits, fc.array(fc.string(), { maxLength: 4 }), (number, words) => {
       const before = new RequestWriter(1);
       for (const word of words) before.text(word);
@@ -35,7 +35,7 @@ test("an empty command and NaN are refused", () => {
   assert.throws(() => encodeRequest(["SET", "a", NaN]), { name: "KvorumError", message: /argument 2/ });
 });
 
-test("a pipeline of commands round-trips when split at any offset", () => {
+test("a pipeline of commands round-trips when split at any offset", async () => {
   // For `unit: "binary"`, fast-check builds a table of all code points, which takes seconds.
   const character = fc.oneof(fc.nat(0x7ff), fc.nat(0x10ffff)).map((code) => String.fromCodePoint(code));
   const argument = fc.oneof(
@@ -44,7 +44,7 @@ test("a pipeline of commands round-trips when split at any offset", () => {
     fc.maxSafeInteger(),
   );
   const command = fc.array(argument, { minLength: 1, maxLength: 5 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(command, { minLength: 1, maxLength: 3 }), (commands) => {
       const bytes = Buffer.concat(commands.map(encodeRequest));
       const expected = commands.map((args) => args.map((arg) => Buffer.from(toBytes(arg))));

@@ -165,7 +165,7 @@ test("a string over the caller's limit is rejected before it is decompressed", (
   assert.equal(read(dump, 10_000).elements[0], "a".repeat(10_000));
 });
 
-test("arbitrary bytes are promptly read or rejected", () => {
+test("arbitrary bytes are promptly read or rejected", async () => {
   const dumps = [
     ...otherForms.map(({ dump }) => dump),
     ...examples.map((value) => encodeDump(11, (to) => give(value, to))),
@@ -181,7 +181,7 @@ test("arbitrary bytes are promptly read or rejected", () => {
         return changed;
       }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(body, fc.nat(26), (bytes, type) => {
       const dump =
         bytes.length > 60

@@ -14,14 +14,14 @@ function pack(bytes: Uint8Array, room = bytes.length - 4): Buffer {
   return into.subarray(4, 4 + size);
 }
 
-test("compressed data round-trips, and stays within its size limit", () => {
+test("compressed data round-trips, and stays within its size limit", async () => {
   const piece = fc.oneof(
     fc.uint8Array({ maxLength: 50 }),
     fc.tuple(fc.nat(255), fc.nat(600)).map(([byte, count]) => new Uint8Array(count).fill(byte)),
     fc.constantFrom("GET key", '{"name":"', "aaaaaaaaaaaab").map((text) => Buffer.from(text)),
   );
   let packedOnes = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(piece, { maxLength: 60 }), (pieces) => {
       const bytes = Buffer.concat(pieces);
       if (bytes.length <= 20) return;
@@ -53,8 +53,8 @@ test("repeats of any length and distance round-trip", () => {
   }
 });
 
-test("damaged input is rejected or yields a string, and never writes beyond it", () => {
-  fc.assert(
+test("damaged input is rejected or yields a string, and never writes beyond it", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 100 }), fc.nat(500), (bytes, size) => {
       const into = Buffer.alloc(size + 300, 0xee);
       unpackLzf(bytes, 0, bytes.length, into, size);

@@ -9,7 +9,6 @@ import { KvorumStore, type StoredSession } from "../../src/adapters/express-sess
 import { KvClient } from "../../src/client/api/client.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { until } from "../support/until.ts";
-import { gather } from "./gather.ts";
 
 declare module "express-session" {
   interface SessionData {
@@ -82,7 +81,7 @@ class Application {
 }
 
 async function onlySession(): Promise<string> {
-  const keys = await gather(client.scan({ match: `${prefix}*` }));
+  const keys = await Array.fromAsync(client.scan({ match: `${prefix}*` }));
   assert.equal(keys.length, 1);
   return keys[0]!;
 }
@@ -97,7 +96,7 @@ test("a login is valid on every instance until logout", async () => {
   assert.equal(await two.get("/who"), "alice");
   assert.equal(await two.get("/logout"), "bye");
   assert.equal(await one.get("/who"), "nobody");
-  assert.deepEqual(await gather(client.scan({ match: `${prefix}*` })), []);
+  assert.deepEqual(await Array.fromAsync(client.scan({ match: `${prefix}*` })), []);
 });
 
 test("a session expires with its cookie, or after a day if the cookie has no expiry", async () => {

@@ -7,7 +7,6 @@ import { KvorumKeyv } from "../../src/adapters/keyv.ts";
 import { kvorumDriver } from "../../src/adapters/unstorage.ts";
 import { KvClient } from "../../src/client/api/client.ts";
 import { LiveServer } from "../support/server/live-server.ts";
-import { gather } from "./gather.ts";
 
 /** What the adapters of the first release (07cc468) wrote, key by key and byte by byte (latin1). */
 const session = {
@@ -47,7 +46,7 @@ const keyvOf = (options: object): Keyv =>
 test("Keyv finds what the first release wrote", async () => {
   const users = keyvOf({ namespace: "users" });
   assert.deepEqual(await users.getMany(["1", "a:b"]), [{ name: "Alice", bytes: Buffer.of(0, 255) }, ":text"]);
-  assert.equal((await gather(users.iterator!(undefined))).length, 2);
+  assert.equal((await Array.fromAsync(users.iterator!(undefined))).length, 2);
   assert.equal(await keyvOf({}).get("default"), 1);
   assert.deepEqual(await keyvOf({ namespace: "" }).get("none"), [1]);
 });

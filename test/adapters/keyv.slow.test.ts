@@ -7,7 +7,6 @@ import { KvorumKeyv } from "../../src/adapters/keyv.ts";
 import { KvClient } from "../../src/client/api/client.ts";
 import { Running } from "../support/command-line.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
-import { gather } from "./gather.ts";
 
 let node: SpawnedNode;
 let client: KvClient;
@@ -83,10 +82,10 @@ for (const useKeyPrefix of [true, false]) {
       await keyv.getMany(keys),
       keys.map((key) => `value of ${key}`),
     );
-    const found = await gather(keyv.iterator!(undefined));
+    const found = await Array.fromAsync(keyv.iterator!(undefined));
     assert.deepEqual(found.sort(), keys.map((key) => [key, `value of ${key}`]).sort());
     assert.equal(await keyv.deleteMany(keys), true);
-    assert.deepEqual(await gather(client.scan({ match: "cache:*" })), []);
+    assert.deepEqual(await Array.fromAsync(client.scan({ match: "cache:*" })), []);
   });
 
   test(`a namespace that is changed later applies to every operation: useKeyPrefix ${useKeyPrefix}`, async () => {
@@ -103,7 +102,7 @@ for (const useKeyPrefix of [true, false]) {
     assert.equal(await keyv.get("a"), 0);
     keyv.namespace = "";
     await keyv.clear();
-    assert.deepEqual(await gather(client.scan({ match: "cache:*" })), []);
+    assert.deepEqual(await Array.fromAsync(client.scan({ match: "cache:*" })), []);
   });
 }
 
@@ -127,7 +126,7 @@ test("Keyvs that share a store keep their keys apart, as long as Keyv prefixes t
   for (const namespace of ["a", "b", "c"]) users.namespace = namespace;
   for (const [value, keyv] of [users, orders, none].entries()) await keyv.set("1", value);
   for (const [value, keyv] of [users, orders, none].entries()) assert.equal(await keyv.get("1"), value);
-  assert.deepEqual((await gather(client.scan({ match: "cache:*" }))).sort(), [
+  assert.deepEqual((await Array.fromAsync(client.scan({ match: "cache:*" }))).sort(), [
     "cache:1",
     "cache:c:1",
     "cache:orders:1",
@@ -141,7 +140,7 @@ test("a store that serves several namespaces warns when it has to guess which on
   await a.set("1", "A");
   await b.set("1", "B");
   const advice = /give each Keyv its own store/;
-  await assert.rejects(gather(a.iterator!(undefined)), advice);
+  await assert.rejects(Array.fromAsync(a.iterator!(undefined)), advice);
   const [[warning]] = await Promise.all([once(process, "warning"), b.clear()]);
   assert.match(warning.message, advice);
   assert.deepEqual([await a.get("1"), await b.get("1")], ["A", undefined]);
@@ -224,7 +223,7 @@ test("clear deletes more keys than fit in one command, and no others", async () 
   const entries = Array.from({ length: 1_201 }, (_, i) => ({ key: `k${i}`, value: i }));
   await keyv.setMany(entries);
   await keyv.clear();
-  assert.deepEqual(await gather(client.scan({ match: "cache:big*" })), ["cache:bigger"]);
+  assert.deepEqual(await Array.fromAsync(client.scan({ match: "cache:big*" })), ["cache:bigger"]);
 });
 
 test("a batch may exceed the client's limit of pending operations", async () => {
@@ -234,7 +233,7 @@ test("a batch may exceed the client's limit of pending operations", async () => 
   assert.ok((await keyv.setMany(entries)).every((isSet) => isSet));
   assert.ok((await keyv.hasMany(keys)).every((exists) => exists));
   assert.equal(await keyv.deleteMany(keys), true);
-  assert.deepEqual(await gather(client.scan({ match: "cache:many:*" })), []);
+  assert.deepEqual(await Array.fromAsync(client.scan({ match: "cache:many:*" })), []);
 });
 
 test("an unreachable cluster causes a Keyv error, not a crash", async () => {

@@ -12,7 +12,6 @@ import {
 import { RedisSaver } from "@langchain/langgraph-checkpoint-redis";
 import { ShallowRedisSaver } from "@langchain/langgraph-checkpoint-redis/shallow";
 import { RedisStore } from "@langchain/langgraph-checkpoint-redis/store";
-import { gather } from "../adapters/gather.ts";
 import { Running } from "../support/command-line.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { dimensions, letterEmbeddings } from "./letter-embeddings.ts";
@@ -71,7 +70,7 @@ for (const [Saver, checkpoints] of [
         await orderGraph(first).invoke({ steps: [] }, config);
         const { steps } = await orderGraph(second).invoke(new Command({ resume: "Ann" }), config);
         assert.deepEqual(steps, ["drafted", "approved by Ann", "shipped"]);
-        const history = await gather(orderGraph(first).getStateHistory(config));
+        const history = await Array.fromAsync(orderGraph(first).getStateHistory(config));
         assert.deepEqual(
           history.map(({ metadata }) => metadata?.step),
           checkpoints,
@@ -85,7 +84,9 @@ for (const [Saver, checkpoints] of [
         await order();
         await Promise.all([keepOrdering(), keepOrdering(), loseLeader().then(() => (isKilled = true))]);
         await second.deleteThread("order-0");
-        const finished = await gather(first.list({}, { filter: { step: 3 } as never, limit: 1_000 }));
+        const finished = await Array.fromAsync(
+          first.list({}, { filter: { step: 3 } as never, limit: 1_000 }),
+        );
         const found = finished.map(({ config }) => config.configurable!.thread_id);
         assert.deepEqual(found.sort(), threads.slice(1).sort());
         assert.equal(logged.mock.callCount(), 0);

@@ -19,7 +19,7 @@ export class ClientConnection {
     this.#socket.on("connect", () => {
       this.isConnected = true;
     });
-    this.#socket.on("data", (chunk) => this.#receive(chunk));
+    this.#socket.on("data", (chunk: Buffer) => this.#receive(chunk));
     this.#socket.on("error", () => {});
     this.#socket.on("close", () => this.close());
   }

@@ -80,8 +80,8 @@ export class FaultProxy implements AsyncDisposable {
         });
     }
     if (this.fault === "refuse") client.resetAndDestroy();
-    client.on("data", (bytes) => node.write(bytes));
-    node.on("data", (bytes) => this.#pass(bytes, pair));
+    client.on("data", (bytes: Buffer) => node.write(bytes));
+    node.on("data", (bytes: Buffer) => this.#pass(bytes, pair));
     this.#hold(pair);
   }
 

@@ -28,7 +28,7 @@ test("every operation settles exactly once, and numbered increments are applied 
   await using node = await SpawnedNode.start();
   let run = 0;
   await fc.assert(
-    fc.asyncProperty(plan, async ({ faults: list, callers, exactlyOnce, operationsBetween }) => {
+    fc.property(plan, async ({ faults: list, callers, exactlyOnce, operationsBetween }) => {
       const key = `n${++run}`;
       await using proxy = await FaultProxy.before(node.port);
       const client = new KvClient({
@@ -118,7 +118,7 @@ test("operations of every kind, with deadlines and signals, settle exactly once 
   const count = (): void => void ended++;
   subscribe("kvorum:client:operation", count);
   await fc.assert(
-    fc.asyncProperty(clusterPlan, async ({ faults: list, callers, exactlyOnce, ending, seed }) => {
+    fc.property(clusterPlan, async ({ faults: list, callers, exactlyOnce, ending, seed }) => {
       const ways: FaultProxy[] = [];
       for (const id of ids) ways.push(await FaultProxy.before(6379, cluster.hostOf(id)));
       const hosts = ids.map((id) => cluster.clientsOf(id));

@@ -29,7 +29,7 @@ export class Link {
   private constructor(socket: net.Socket) {
     this.#socket = socket;
     socket.setNoDelay(true);
-    socket.on("data", (chunk) => {
+    socket.on("data", (chunk: Buffer) => {
       this.#replies.push(...this.#framesOf(chunk));
       this.#wake();
     });

@@ -183,7 +183,7 @@ class LimitedMembers {
       socket.on("close", resolve);
       if (staysOpen) socket.pause().write(request, resolve);
       else {
-        socket.on("data", (bytes) => {
+        socket.on("data", (bytes: Buffer) => {
           tail = (tail + bytes.subarray(-200).toString("latin1")).slice(-200);
         });
         socket.write(request);

@@ -179,7 +179,7 @@ export const decoders: Readonly<Record<string, Decoder>> = {
   },
   "frames of members": {
     share: 1,
-    samples: fc.sample(anyMessage, { numRuns: 200, seed: 1 }).map(sent),
+    samples: (await fc.sample(anyMessage, { numRuns: 200, seed: 1 })).map(sent),
     read: (bytes, random) => {
       const frame = withChecksums(bytes);
       const decoded = (chunks: readonly Buffer[]): unknown[] => {

@@ -167,7 +167,7 @@ test("a console has the checks of the other routes, and accepts input only from 
   const opening = request({ port: served.port, path: "/api/console", method: "POST", agent: false, headers });
   const [response] = (await once(opening.end("{}"), "response")) as [IncomingMessage];
   const lines = createInterface(response)[Symbol.asyncIterator]();
-  const next = async (): Promise<ConsoleLine> => JSON.parse((await lines.next()).value) as ConsoleLine;
+  const next = async (): Promise<ConsoleLine> => JSON.parse((await lines.next()).value!) as ConsoleLine;
   const { opened: connection } = (await next()) as { opened: string };
   const input = async (line: string, from = reader): Promise<number> =>
     (await served.ask("/api/console/input", from, { connection, line }))[0];

@@ -160,7 +160,7 @@ test(
       selector: ([at]) => at,
     });
     const damaged = /^KvorumError: db is a damaged etcd snapshot: /;
-    const property = fc.asyncProperty(mutations, async (changes) => {
+    const property = fc.property(mutations, async (changes) => {
       const bytes = Buffer.from(snapshot);
       for (const [at, mask] of changes) bytes[at]! ^= mask;
       await rejects(readSnapshot(bytes), damaged);

@@ -44,8 +44,7 @@ async function bundle(entry: string, outfile: string, options: BuildOptions): Pr
 before(async () => {
   await project.install([...libraries, "@types/express-session", "vitest"]);
   const scenarios = join(import.meta.dirname, "scenarios.js");
-  const inject = [join(root, "dist/scripts/dispose-symbols.js")];
-  await bundle(scenarios, "scenarios.cjs", { format: "cjs", packages: "external", inject });
+  await bundle(scenarios, "scenarios.cjs", { format: "cjs", packages: "external" });
   await bundle(scenarios, "scenarios.mjs", { format: "esm", packages: "external" });
   const imports = 'import * as scenarios from "./scenarios.mjs";';
   const guide = readFileSync(join(root, "docs/guides/runtimes.md"), "utf8");

@@ -158,7 +158,7 @@ async function assertSame(
 
 test("a pipeline is answered with the same bytes by a late replica", async () => {
   await fc.assert(
-    fc.asyncProperty(respBytes, fc.boolean(), seeds, (bytes, ends, chance) => {
+    fc.property(respBytes, fc.boolean(), seeds, (bytes, ends, chance) => {
       const steps: Step[] = [{ client: 0, sends: bytes }];
       if (ends) steps.push({ client: 0, does: "end" });
       return assertSame(steps, 1, chance);
@@ -169,9 +169,7 @@ test("a pipeline is answered with the same bytes by a late replica", async () =>
 
 test("a conversation over the text protocol is the same with a late replica", async () => {
   await fc.assert(
-    fc.asyncProperty(textBytes, seeds, (bytes, chance) =>
-      assertSame([{ client: 0, sends: bytes }], 1, chance),
-    ),
+    fc.property(textBytes, seeds, (bytes, chance) => assertSame([{ client: 0, sends: bytes }], 1, chance)),
     { numRuns: testSize(80, 200) },
   );
 });
@@ -188,7 +186,7 @@ test("several clients in turn see the same with a late replica", async () => {
   );
   const allRead: Step[] = [0, 1, 2].map((client) => ({ client, does: "read again" }));
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 12 }), seeds, (steps, chance) =>
+    fc.property(fc.array(step, { maxLength: 12 }), seeds, (steps, chance) =>
       assertSame([...steps, ...allRead], 3, chance),
     ),
     { numRuns: testSize(40, 100) },

@@ -186,8 +186,8 @@ for (const server of ["etcd", "kvorum"] as const)
 
       const watch = await m.send(`${m.url(1)}/v3/watch`, { create_request: { key, progress_notify: true } });
       const lines = createInterface({ input: watch })[Symbol.asyncIterator]();
-      assert.equal(JSON.parse((await lines.next()).value).result.created, true);
-      assert.deepEqual(Object.keys(JSON.parse((await lines.next()).value).result), ["header"]);
+      assert.equal(JSON.parse((await lines.next()).value!).result.created, true);
+      assert.deepEqual(Object.keys(JSON.parse((await lines.next()).value!).result), ["header"]);
       watch.destroy();
       assert.doesNotMatch(first.stderr, /"level":"error"/);
     });

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { firstSeed } from "./seed.ts";
 
 // Tests import fast-check through this module, because its default seed depends on the time.

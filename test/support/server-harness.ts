@@ -19,7 +19,7 @@ export type Lines = readonly string[];
 export async function converse(port: number, lines: Lines): Promise<string> {
   const socket = connect(port, "127.0.0.1");
   const chunks: Buffer[] = [];
-  socket.on("data", (chunk) => chunks.push(chunk));
+  socket.on("data", (chunk: Buffer) => chunks.push(chunk));
   socket.write(Buffer.concat([...lines, "quit"].map((line) => encodeRequest(wordsOf(line)))));
   await once(socket, "close");
   return Buffer.concat(chunks).toString("latin1");

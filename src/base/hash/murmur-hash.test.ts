@@ -27,9 +27,9 @@ function expected(bytes: Uint8Array): bigint {
   return hash ^ (hash >> 47n);
 }
 
-test("the hash is exact for any bytes at any offset", () => {
+test("the hash is exact for any bytes at any offset", async () => {
   const hash = new Int32Array(2);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 40 }), fc.nat(5), (bytes, start) => {
       const buffer = new Uint8Array(start + bytes.length + 3).fill(0xee);
       buffer.set(bytes, start);

@@ -16,8 +16,8 @@ test("numbers are formatted as in Redis 7.2", () => {
   }
 });
 
-test("formatted numbers parse back to the same value", () => {
-  fc.assert(
+test("formatted numbers parse back to the same value", async () => {
+  await fc.assert(
     fc.property(fc.double({ noNaN: true, noDefaultInfinity: true }), (value) =>
       assert.ok(Object.is(Number(formatDouble(value)), value)),
     ),

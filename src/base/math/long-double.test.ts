@@ -100,13 +100,15 @@ test("an infinite sum is detected", () => {
   assert.equal(sum("9e4931", "1.1e4932"), "infinite");
 });
 
-test("integers below 2^64 are exact", () => {
+test("integers below 2^64 are exact", async () => {
   const whole = fc.bigInt(-(2n ** 63n), 2n ** 63n);
-  fc.assert(fc.property(whole, whole, (a, b) => assert.equal(sum(String(a), String(b)), String(a + b))));
+  await fc.assert(
+    fc.property(whole, whole, (a, b) => assert.equal(sum(String(a), String(b)), String(a + b))),
+  );
 });
 
-test("a double is read exactly", () => {
-  fc.assert(
+test("a double is read exactly", async () => {
+  await fc.assert(
     fc.property(fc.double({ min: 1e-9, max: 1e15, noNaN: true }), (value) => {
       const { mantissa, exponent } = parse(`-0x${value.toString(16)}`)!;
       assert.equal(Number(mantissa) * 2 ** exponent, -value);

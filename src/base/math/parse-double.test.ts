@@ -65,14 +65,14 @@ test("non-numeric text and values outside the range of a double are rejected", (
   assert.equal(readDouble("1e-400"), 0);
 });
 
-test("every double round-trips through text", () => {
-  fc.assert(
+test("every double round-trips through text", async () => {
+  await fc.assert(
     fc.property(fc.double({ noNaN: true, noDefaultInfinity: true }), (value) => {
       const text = Object.is(value, -0) ? "-0" : String(value);
       assert.ok(Object.is(parse(text), value));
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer(), fc.nat(9), (digits, places) => {
       const text = (digits / 10 ** places).toFixed(places);
       assert.ok(Object.is(parse(text), Number(text)));

@@ -43,7 +43,7 @@ export function stringifyStrictly(value: unknown): string {
  */
 export function stringifyPatch(patch: unknown): string {
   return stringify(patch, (given, value, path) =>
-    isRawJson?.(given) || path.some((step) => typeof step === "number")
+    JSON.isRawJSON(given) || path.some((step) => typeof step === "number")
       ? undefined
       : (invalidValueError(given, value) ?? "toJSON returns null, which would delete it; pass null to do so"),
   );
@@ -73,7 +73,7 @@ function textOf(given: unknown, path: (string | number)[], checkNull: NullCheck)
   // An exponent keeps a large number a double. As plain digits, it would be read back as a bigint.
   if (isUnsafeNumber(value)) return value.toExponential();
   if (typeof value === "function") return undefined;
-  if (typeof value !== "object" || value === null || isRawJson?.(value)) {
+  if (typeof value !== "object" || value === null || JSON.isRawJSON(value)) {
     const text = JSON.stringify(value);
     const reason = text === "null" && given !== null ? checkNull(given, value, path) : undefined;
     if (reason !== undefined) throw unstorable(path, reason);
@@ -101,9 +101,6 @@ function textOf(given: unknown, path: (string | number)[], checkNull: NullCheck)
 function isUnsafeNumber(value: unknown): value is number {
   return Number.isInteger(value) && !Number.isSafeInteger(value);
 }
-
-/** Recognizes the result of `JSON.rawJSON`. Node.js 20 has neither function. */
-const isRawJson = (JSON as { isRawJSON?: (value: unknown) => boolean }).isRawJSON;
 
 /**
  * Applies `toJSON` and unwraps a boxed primitive. `BigInt.prototype.toJSON`, which applications define to work around

@@ -113,7 +113,7 @@ test("destroy() fails every call; those already sent may have been executed", as
 test("wherever the connection is cut, the calls before it are answered and all others fail", async () => {
   const cuts = fc.record({ calls: fc.nat(60), replyBytes: fc.nat(700), reset: fc.boolean() });
   await fc.assert(
-    fc.asyncProperty(cuts, async ({ calls, replyBytes, reset }) => {
+    fc.property(cuts, async ({ calls, replyBytes, reset }) => {
       await using server = await serveSockets((socket) => cutAfter(socket, replyBytes, reset));
       const connection = await open(server.port);
       const settled = await Promise.allSettled(
@@ -138,7 +138,7 @@ test("wherever the connection is cut, the calls before it are answered and all o
 
 test("garbage from the server fails every pending call", async () => {
   await fc.assert(
-    fc.asyncProperty(fc.uint8Array({ minLength: 1, maxLength: 60 }), async (garbage) => {
+    fc.property(fc.uint8Array({ minLength: 1, maxLength: 60 }), async (garbage) => {
       await using server = await serveSockets((socket) => {
         socket.once("data", () => {
           socket.write("%0\r\n");
@@ -227,7 +227,7 @@ test("a large value on a slow link does not count as inactivity, however long it
     let taken = 0;
     socket.once("data", () => {
       socket.write("%0\r\n");
-      socket.on("data", (bytes) => {
+      socket.on("data", (bytes: Buffer) => {
         const before = Math.floor(taken / pieceBytes);
         taken += bytes.length;
         if (taken >= 24 * pieceBytes) socket.write("+OK\r\n");
@@ -311,7 +311,7 @@ function wholeEchoes(replyBytes: number): number {
 function answerEchoes(socket: net.Socket, send: (reply: Buffer) => void): void {
   const decoder = new RequestDecoder();
   let bytes = Buffer.alloc(0);
-  socket.on("data", (chunk) => {
+  socket.on("data", (chunk: Buffer) => {
     bytes = Buffer.concat([bytes, chunk]);
     let at = 0;
     while (socket.writable && decoder.next(bytes, at, bytes.length) === COMMAND) {

@@ -10,7 +10,7 @@ const causeLengthMax = 1_024;
 /**
  * Describes a thrown value for a dead letter: the value of the field `error`, followed by the names and values of
  * `stack` and `cause` if it has them. Their other properties are omitted, since those of HTTP errors often contain credentials.
- * A value without stack frames, such as an error of `fetch()` on Node.js 24, gets one that names the function `thrower`.
+ * A value without stack frames, such as an error of `fetch()`, gets one that names the function `thrower`.
  */
 export function describeFailure(error: unknown, thrower = ""): string[] {
   const [frames, causes] = [framesOf(error), causesOf(error)];

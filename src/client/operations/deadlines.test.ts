@@ -73,7 +73,7 @@ class Thing extends Expirable {
   }
 }
 
-test("an entry that is not removed expires once, never early and only slightly late", () => {
+test("an entry that is not removed expires once, never early and only slightly late", async () => {
   const plan = fc.array(
     fc.record({
       atMs: fc.nat(500),
@@ -82,7 +82,7 @@ test("an entry that is not removed expires once, never early and only slightly l
     }),
     { minLength: 1, maxLength: 40 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(plan, (list) => {
       const clock = new HandClock();
       const deadlines = new Deadlines(clock);

@@ -8,6 +8,7 @@ const names = Object.keys({
   allowPartialTrustChain: 0,
   ca: 0,
   cert: 0,
+  certificateCompression: 0,
   checkServerIdentity: 0,
   ciphers: 0,
   clientCertEngine: 0,

@@ -26,7 +26,7 @@ function survives(from: Engine, bytes: Buffer): void {
   );
 }
 
-test("bytes that are not a valid chunk are rejected without a crash", () => {
+test("bytes that are not a valid chunk are rejected without a crash", async () => {
   const { engine } = variety();
   const [chunk] = chunksOf(engine);
   for (let length = 0; length < chunk!.length; length++) survives(engine, chunk!.subarray(0, length));
@@ -36,7 +36,7 @@ test("bytes that are not a valid chunk are rejected without a crash", () => {
     survives(engine, bytes);
   }
   const noise = fc.uint8Array({ maxLength: 300 }).map((bytes) => Buffer.from([1, ...bytes]));
-  fc.assert(
+  await fc.assert(
     fc.property(noise, (bytes) => survives(engine, bytes)),
     { numRuns: 2000 },
   );

@@ -100,18 +100,18 @@ function play(pair: Pair, before: readonly Step[], after: readonly (readonly [St
   pair.check();
 }
 
-test("an image holds exactly the state of its start, whatever is written while it is taken", () => {
+test("an image holds exactly the state of its start, whatever is written while it is taken", async () => {
   const before = fc.array(steps, { minLength: 20, maxLength: 150, size: "max" });
   const after = fc.array(fc.tuple(steps, pace), { minLength: 20, maxLength: 150, size: "max" });
-  fc.assert(
+  await fc.assert(
     fc.property(before, after, (first, then) => play(new Pair(), first, then)),
-    { numRuns: 25, interruptAfterTimeLimit: 100_000 },
+    { numRuns: 25 },
   );
 });
 
-test("an image holds the state of its start while the records of sparse pages are moved", () => {
+test("an image holds the state of its start while the records of sparse pages are moved", async () => {
   const after = fc.array(fc.tuple(steps, pace), { minLength: 100, maxLength: 200, size: "max" });
-  fc.assert(
+  await fc.assert(
     fc.property(after, fc.integer({ min: 3, max: 6 }), (then, kept) => {
       const pair = new Pair();
       const value = "x".repeat(900);
@@ -124,7 +124,7 @@ test("an image holds the state of its start while the records of sparse pages ar
       play(pair, [], then);
       assert.notEqual(arena.residentBytes, usedBefore);
     }),
-    { numRuns: 4, interruptAfterTimeLimit: 60_000 },
+    { numRuns: 4 },
   );
 });
 

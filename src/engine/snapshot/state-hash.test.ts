@@ -11,8 +11,8 @@ function hashOf(...lines: readonly (readonly (string | number)[])[]): string {
   return stateHash(client.engine);
 }
 
-test("the same commands give the same hash", () => {
-  fc.assert(
+test("the same commands give the same hash", async () => {
+  await fc.assert(
     fc.property(fc.array(steps, { minLength: 20, maxLength: 60, size: "max" }), (history) => {
       const [one, other] = [new Pair(), new Pair()];
       for (const step of history) {

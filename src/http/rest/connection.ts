@@ -286,7 +286,7 @@ export class RestConnection extends Bridge implements CountedClient {
     if ((headers["content-encoding"] ?? "identity") !== "identity") throw compressed;
     // A small body usually arrives with its headers.
     if (request.complete && readableLength <= Math.min(bytesMax, limits.clientBytes)) {
-      // Without a size, Node.js 26 returns only the first chunk. The second call ends the stream.
+      // Without a size, `read` returns only the first chunk. The second call ends the stream.
       const body: Buffer = request.read(readableLength) ?? Buffer.alloc(0);
       request.read();
       return body;

@@ -41,8 +41,8 @@ const payloads = fc
     return Buffer.concat([payload, Buffer.alloc(end)]);
   });
 
-test("no inner sector of a stored payload looks unwritten, even after a bit flip", () => {
-  fc.assert(
+test("no inner sector of a stored payload looks unwritten, even after a bit flip", async () => {
+  await fc.assert(
     fc.property(payloads, fc.constantFrom(...positions), (payload, position) => {
       const mask = maskFor(payload, position);
       const stored = mask === 0 ? payload : masked(payload, mask);

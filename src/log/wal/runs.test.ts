@@ -66,13 +66,13 @@ class Twin {
   }
 }
 
-test("runs match a plain list of all entries", () => {
+test("runs match a plain list of all entries", async () => {
   const step = fc.tuple(
     fc.constantFrom("add", "add", "add", "again", "reset", "drop"),
     fc.nat(30),
     fc.boolean(),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       const twin = new Twin();
       let term = 1;

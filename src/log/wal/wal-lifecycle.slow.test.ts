@@ -223,7 +223,7 @@ for (const fsync of ["always", "interval"] as const) {
   test(`fsync ${fsync}: process runs with crashes and failures in any order lose no acknowledged data`, async () => {
     const steps = fc.array(step, { maxLength: 40 });
     await fc.assert(
-      fc.asyncProperty(fc.nat(), steps, (seed, list) => new CrashSeries(seed, fsync).run(list)),
+      fc.property(fc.nat(), steps, (seed, list) => new CrashSeries(seed, fsync).run(list)),
       { numRuns: testSize(60, 400) },
     );
   });

@@ -43,7 +43,7 @@ export class GrpcClient {
     session.on("close", () => this.close("the connection was closed"));
     session.on("connect", (_, socket) => {
       // Node.js reports a rejected client certificate only on the socket, not on the session.
-      socket.on("error", (error) => this.close(reasonOf(error)));
+      socket.on("error", (error: Error) => this.close(reasonOf(error)));
     });
   }
 

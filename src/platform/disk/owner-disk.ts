@@ -44,7 +44,7 @@ async function refuseForeignLinks(path: string, visited: Set<string>): Promise<v
 /** Returns what a path leads to, if anything. Rejects if it is a link of a user other than root and its target's owner. */
 async function follow(path: string): Promise<BigIntStats | undefined> {
   const [entry, target] = await Promise.all(
-    [lstat, stat].map((read) => read(path, { bigint: true }).catch(() => undefined)),
+    [lstat(path, { bigint: true }), stat(path, { bigint: true })].map((read) => read.catch(() => undefined)),
   );
   if (entry === undefined || target === undefined || entry.uid === 0n || entry.uid === target.uid)
     return target;

@@ -2,6 +2,7 @@ import { createReadStream, createWriteStream, rmSync } from "node:fs";
 import { mkdtemp, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
+import type { Readable, Transform } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";
 import { createGunzip } from "node:zlib";
@@ -40,9 +41,9 @@ export async function plainCopyOf(name: string, signal: AbortSignal): Promise<Pl
   process.on("exit", remove);
   // The copy keeps the file's name, which shows whether it is a part of an AOF.
   const copyName = isStdin ? "stdin" : basename(name).replace(/(?<=\w)\.gz$/, "");
-  const save = async (...streams: NodeJS.ReadableStream[]): Promise<string> => {
+  const save = async (source: Readable, ...transforms: Transform[]): Promise<string> => {
     const path = join(await mkdtemp(join(directory, "copy-")), copyName);
-    await pipeline([...streams, createWriteStream(path, { mode: 0o600 })], { signal });
+    await pipeline(source, ...transforms, createWriteStream(path, { mode: 0o600 }), { signal });
     return path;
   };
   try {

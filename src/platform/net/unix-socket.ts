@@ -6,7 +6,7 @@ import { isMainThread } from "node:worker_threads";
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 
-/** The longest path that fits in a socket address. Node.js 20 would silently truncate a longer one. */
+/** The longest path that fits in a socket address. */
 const pathBytesMax: number = process.platform === "linux" ? 107 : 103;
 
 /**

@@ -96,10 +96,10 @@ function levenshtein(a: readonly string[], b: readonly string[]): number {
   return row.at(-1)!;
 }
 
-test("a fuzzy pattern matches by the Levenshtein distance of characters, but no empty value", () => {
+test("a fuzzy pattern matches by the Levenshtein distance of characters, but no empty value", async () => {
   const characters = [..."aab\0éè東😀😁"].map(utf8).concat("\xff");
   const word = fc.array(fc.constantFrom(...characters), { maxLength: 7 });
-  fc.assert(
+  await fc.assert(
     fc.property(word, fc.array(word, { minLength: 5 }), (wanted, others) => {
       const texts = others.flatMap((other) => [other, wanted.toSpliced(other.length, 2, ...other.slice(4))]);
       for (const edits of [1, 2, 3]) {

@@ -57,7 +57,7 @@ export async function checkSplitMemory(
 
 /**
  * Describes the expected peak with members of `limits.busyMemberBytes`. A copy is refused only if it does not fit with
- * the smaller `limits.programBytesMax` either, because it can succeed under a light load or on Node.js 20.
+ * the smaller `limits.programBytesMax` either, because it can succeed under a light load.
  */
 function peakNote(id: string, { bytes }: MachineMemory, during: readonly number[]): string {
   const peakBytes = peakOf(during, copyFactor, limits.busyMemberBytes);

@@ -68,7 +68,7 @@ export class BadServer implements AsyncDisposable {
     const say = (said: MockReply | undefined): void => {
       if (said !== undefined) socket.write(encodeReply(said));
     };
-    socket.on("data", (chunk) => {
+    socket.on("data", (chunk: Buffer) => {
       bytes = Buffer.concat([bytes, chunk]);
       let at = 0;
       while (socket.writable && decoder.next(bytes, at, bytes.length) === COMMAND) {

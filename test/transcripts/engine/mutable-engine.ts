@@ -37,7 +37,7 @@ export async function bundleMutableEngine(): Promise<MutableEngine> {
     bundle: true,
     write: false,
     platform: "node",
-    target: "node20",
+    target: "node26",
     plugins: [{ name: "mutations", setup }],
   });
   const evaluate = compileFunction(`${outputFiles[0]!.text}; return module.exports.Player`, [

@@ -62,9 +62,9 @@ const rank = (handle: number): number => Math.imul(handle, 0x85ebca6b) >>> 0;
 /** Spreads small numbers over few hashes, so that equal hashes are common. */
 const spread = (n: number): number => Math.imul(n, 0x9e3779b1) & 0x7fffffff;
 
-test("an index holds what was inserted and not removed, through growing and shrinking", () => {
+test("an index holds what was inserted and not removed, through growing and shrinking", async () => {
   const step = fc.tuple(fc.constantFrom("insert", "remove"), fc.nat({ max: 400 }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 50, maxLength: 1500 }), (steps) => {
       const twin = new Twin();
       for (const [what, n] of steps) {

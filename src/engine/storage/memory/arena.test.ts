@@ -33,13 +33,13 @@ class Tenant {
   }
 }
 
-test("slots never overlap, for any sequence of allocations and frees", () => {
+test("slots never overlap, for any sequence of allocations and frees", async () => {
   const sizes = fc.oneof(
     fc.integer({ min: 16, max: 2000 }),
     fc.integer({ min: 16, max: slabBytesMax }),
     fc.integer({ min: slabBytesMax, max: slabBytesMax * 3 }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(sizes, fc.boolean()), { maxLength: 200 }), (steps) => {
       const arena = new Arena(new PagePool());
       const tenants: Tenant[] = [];

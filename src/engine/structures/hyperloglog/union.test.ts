@@ -36,8 +36,8 @@ function dense(ranks: Uint8Array, start: number = 0): Buffer {
   return bytes;
 }
 
-test("merge keeps the maximum of each register, and pack encodes the result", () => {
-  fc.assert(
+test("merge keeps the maximum of each register, and pack encodes the result", async () => {
+  await fc.assert(
     fc.property(someRanks, someRanks, (one, other) => {
       const found = onBoth(({ memory, merge, pack }) => {
         memory.fill(0xff).set(one);
@@ -72,8 +72,8 @@ test("sumRanks is exact up to rank 40, also for the largest sums", () => {
   }
 });
 
-test("a dense HyperLogLog has the sum and the estimate of its histogram, at any offset", () => {
-  fc.assert(
+test("a dense HyperLogLog has the sum and the estimate of its histogram, at any offset", async () => {
+  await fc.assert(
     fc.property(someRanks, fc.nat(16), (ranks, start) => {
       const histogram = new Int32Array(64);
       for (const rank of ranks) histogram[rank]!++;
@@ -88,11 +88,11 @@ test("a dense HyperLogLog has the sum and the estimate of its histogram, at any 
   );
 });
 
-test("a sparse HyperLogLog has the estimate of its histogram, unless it has too few or too many registers", () => {
+test("a sparse HyperLogLog has the estimate of its histogram, unless it has too few or too many registers", async () => {
   const firstBytes = fc
     .uint8Array({ maxLength: 150 })
     .map((bytes) => bytes.filter((byte) => byte >> 6 !== 1));
-  fc.assert(
+  await fc.assert(
     fc.property(firstBytes, (short) => {
       const histogram = new Int32Array(64);
       for (const byte of short)
