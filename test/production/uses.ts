@@ -165,6 +165,10 @@ export function etcdClient(address: string, ca: Buffer, username: string, passwo
     credentials: { rootCertificate: ca },
     auth: { username, password },
     faultHandling: { host: () => direct, global: direct },
-    grpcOptions: { "grpc.max_reconnect_backoff_ms": 200, "grpc.initial_reconnect_backoff_ms": 100 },
+    grpcOptions: {
+      "grpc.ssl_target_name_override": "localhost",
+      "grpc.max_reconnect_backoff_ms": 200,
+      "grpc.initial_reconnect_backoff_ms": 100,
+    },
   });
 }

@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { testSize } from "../support/test-size.ts";
+import { until } from "../support/until.ts";
 import { type Configuration, Machines } from "./machines.ts";
-import { http, indexSetup, ports, secretValue } from "./ports.ts";
+import { http, indexSetup, ports, secretValue, shardProbes } from "./ports.ts";
 
 /** A way to make "current" the only password. */
 interface Method extends Configuration {
@@ -95,6 +96,8 @@ describe("every port requires the password after a restart, join, restore and sp
       await machines.send(3, "current", "FT.DROPINDEX i");
       const split = await machines.runAt(3, "shard", "split");
       assert.equal(split.code, 0, split.stderr);
+      // The REST port of a new member opens up to a second after its other ports.
+      await until(() => shardProbes.rest!(machines.attempt(3, "current", 1)), 100);
       for (const shard of [0, 1]) await machines.assertProtected(`in shard ${shard}`, 3, shard);
     });
 });
