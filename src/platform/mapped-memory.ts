@@ -17,17 +17,24 @@ const heapBytesMin = 16_777_216;
 const heapBytesMax = 134_217_728;
 
 let heapBytes = 0;
+let mappedBytes = 0;
 let mappingsLeft: number | undefined;
 const heapBuffers = new FinalizationRegistry<number>((bytes) => {
   heapBytes -= bytes;
 });
-const mappings = new FinalizationRegistry<undefined>(() => {
+const mappings = new FinalizationRegistry<number>((bytes) => {
+  mappedBytes -= bytes;
   mappingsLeft!++;
 });
 
 declare const WebAssembly: {
   readonly Memory: new (pages: { initial: number; maximum: number }) => { readonly buffer: ArrayBuffer };
 };
+
+/** Returns the size of the mapped buffers, which V8 omits from its statistics of external memory. */
+export function totalMappedBytes(): number {
+  return mappedBytes;
+}
 
 /** Implements `Heap.allocate`. */
 export function allocateReleasable(bytes: number, isReplacement: boolean): Buffer {
@@ -47,7 +54,8 @@ function map(bytes: number): Buffer | undefined {
     const units = Math.ceil(bytes / unitBytes);
     const { buffer } = new WebAssembly.Memory({ initial: units, maximum: units });
     mappingsLeft--;
-    mappings.register(buffer, undefined);
+    mappedBytes += bytes;
+    mappings.register(buffer, bytes);
     return Buffer.from(buffer, 0, bytes);
   } catch {
     // WebAssembly is disabled, or the system refuses more mappings. A failed attempt is slow, so do not repeat it.

@@ -97,3 +97,18 @@ test("the costly collection runs only once the heap has shrunk by 16 MiB from it
   });
   assert.deepEqual(counts, [0, 0, 1, 1, 1]);
 });
+
+test("the allocated bytes include releasable buffers, until those are collected", async () => {
+  const { allocate, allocatedBytes, collect } = systemProcess.heap!;
+  const mib = 2 ** 20;
+  collect();
+  const before = allocatedBytes();
+  const buffers = Array.from({ length: 100 }, () => allocate!(mib, false));
+  const grownMib = Math.round((allocatedBytes() - before) / mib);
+  assert.ok(grownMib >= 80 && grownMib <= 110, `${grownMib} MiB`);
+  buffers.length = 0;
+  await until(() => {
+    collect();
+    return allocatedBytes() < before + 20 * mib;
+  });
+});

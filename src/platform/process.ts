@@ -4,7 +4,7 @@ import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { containerLimit } from "./cgroup.ts";
 import { systemClock } from "./clock.ts";
-import { allocateReleasable } from "./mapped-memory.ts";
+import { allocateReleasable, totalMappedBytes } from "./mapped-memory.ts";
 import { oldHeapBytesOf } from "./old-heap.ts";
 import { realLoopUsage, realRunningMs } from "./real-time.ts";
 import { timerObservers } from "./system-timers.ts";
@@ -88,7 +88,7 @@ export const systemProcess: HostProcess = {
     allocatedBytes() {
       const { used_heap_size, total_heap_size, external_memory } = getHeapStatistics();
       heapPeakBytes = Math.max(heapPeakBytes, total_heap_size);
-      return used_heap_size + external_memory;
+      return used_heap_size + external_memory + totalMappedBytes();
     },
     collect,
     allocate: allocateReleasable,

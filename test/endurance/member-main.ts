@@ -4,6 +4,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { getHeapCodeStatistics, setFlagsFromString, writeHeapSnapshot } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { limits } from "../../src/base/limits.ts";
+import { totalMappedBytes } from "../../src/platform/mapped-memory.ts";
 import type { Phase, Probe, Usage } from "./site.ts";
 
 /** `kvorum` with lowered limits. It reports its memory whenever the test writes to the probe's socket. */
@@ -43,7 +44,7 @@ async function usage(): Promise<Usage> {
   const code = getHeapCodeStatistics();
   return {
     heapBytes: heapUsed - code.code_and_metadata_size - code.bytecode_and_metadata_size,
-    externalBytes: external - unusedPageBytes(),
+    externalBytes: external + totalMappedBytes() - unusedPageBytes(),
     files: readdirSync("/proc/self/fd").length,
   };
 }
