@@ -61,6 +61,7 @@ test(
       await run("fill", backlog);
       await store.loseLeader();
       assert.equal(await run("read", backlog / 4), "True");
-      assert.equal(await run("clear"), `199 ${backlog - 199} ['other']`);
+      const matching = backlog / 1_000 - 1;
+      assert.equal(await run("clear"), `${matching} ${backlog - matching} ['other']`);
     }),
 );

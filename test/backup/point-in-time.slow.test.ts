@@ -98,7 +98,7 @@ test(
         encoding: "utf8",
         maxBuffer: 2 ** 27,
       });
-    const { recoverable: _, ...report } = JSON.parse(await output(["check", source, "--json"]));
+    const report = JSON.parse(await output(["check", source, "--json"]));
     assert.deepEqual(report, JSON.parse(printedBefore("check", source, "--json")));
     cpSync(join(source, "wal"), join(source, "shard-1/wal"), { recursive: true });
     for (const args of [[], ["--json", "--to", "2"]]) {

@@ -80,17 +80,16 @@ test("CLIENT UNBLOCK returns an error without a majority, and works when the maj
   assert.equal(await popped, null);
 });
 
-test("a partitioned member counts a key's TTL down to the last ms, and keeps the key", async () => {
+test("a member without a quorum counts TTLs down, and returns no key after its time", async () => {
   await using cluster = await Cluster.start(...ids);
   using client = await cluster.client("n1");
   await cluster.call("n1", "SET", "lasting", "1", "PX", String(ttlMs));
   await client.call("SET", "session", "1", "PX", "4000");
   await client.call("CONSISTENCY", "READ", "STALE");
   await Promise.all([cluster.kill("n2"), cluster.kill("n3")]);
-  await until(async () => Number(await client.call("PTTL", "session")) <= 1, 50);
-  assert.equal(await client.call("PTTL", "session"), 1);
-  assert.equal(await client.call("GET", "session"), "1");
-  const lastingMs = await client.call("PTTL", "lasting");
-  await setTimeout(50);
-  assert.equal(await client.call("PTTL", "lasting"), lastingMs, "time stands still for all keys");
+  await until(async () => (await client.call("PTTL", "session")) === -2, 50);
+  assert.equal(await client.call("GET", "session"), null);
+  assert.equal(await client.call("GET", "lasting"), "1");
+  const lastingMs = Number(await client.call("PTTL", "lasting"));
+  await until(async () => Number(await client.call("PTTL", "lasting")) < lastingMs);
 });

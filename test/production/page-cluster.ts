@@ -27,7 +27,7 @@ export class PageCluster {
 
   async start(yaml: string): Promise<void> {
     this.#firstPort = await reservePort(15);
-    await this.succeed(this.local(/kvorum (cert .*)/.exec(page)![1]!).split(" "));
+    await this.succeed(`${this.local(/kvorum (cert .*)/.exec(page)![1]!)},localhost`.split(" "));
     // Loopback needs no authentication, so validate the original addresses too. This opens no port.
     await this.succeed(["config", "check", "--config", this.#write("original", yaml)]);
     for (const n of [1, 2, 3]) this.startMember(n, yaml);

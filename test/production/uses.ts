@@ -161,12 +161,12 @@ export function etcdClient(address: string, ca: Buffer, username: string, passwo
   // Without a circuit breaker, each error is that of its own request.
   const direct = { execute: (call: () => unknown) => call() } as never;
   return new Etcd3({
-    hosts: `https://${address}`,
+    // This library sends an IP address as the TLS server name, which Node.js rejects.
+    hosts: `https://${address.replace("127.0.0.1", "localhost")}`,
     credentials: { rootCertificate: ca },
     auth: { username, password },
     faultHandling: { host: () => direct, global: direct },
     grpcOptions: {
-      "grpc.ssl_target_name_override": "localhost",
       "grpc.max_reconnect_backoff_ms": 200,
       "grpc.initial_reconnect_backoff_ms": 100,
     },
