@@ -95,11 +95,17 @@ class LazyHeapCode implements HeapCode {
 }
 
 /**
+ * Unreachable code that keeps a function out of V8's compilation cache, which would hold it until the heap is full.
+ * V8 caches no code with a tagged template, because each evaluation needs a template object of its own.
+ */
+const uncached = "R``";
+
+/**
  * Evaluates generated JavaScript. In scope are the runtime's exports, the constants `k0`, `k1` …, the script
  * name `S`, and `heapCode` as `H`.
  */
 function evaluate<T>(expression: string, constants: readonly Value[], heapCode: HeapCode): T {
   const names = constants.map((_, i) => `,k${i}=K[${i}]`).join("");
-  const code = `"use strict";const {${Object.keys(runtime)}}=R${names};return ${expression}`;
+  const code = `"use strict";const {${Object.keys(runtime)}}=R${names};return ${expression};${uncached}`;
   return new Function("R", "K", "S", "H", code)(runtime, constants, heapCode.source, heapCode);
 }
