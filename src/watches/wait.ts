@@ -60,10 +60,7 @@ export async function nextChange(
   signal: AbortSignal,
 ): Promise<Outcome> {
   if (signal.aborted) return aborted;
-  let settle!: (outcome: Outcome) => void;
-  const outcome = new Promise<Outcome>((resolve) => {
-    settle = resolve;
-  });
+  const { promise: outcome, resolve: settle } = Promise.withResolvers<Outcome>();
   const abort = (): void => settle(aborted);
   signal.addEventListener("abort", abort);
   const open = ranges.map((range) =>

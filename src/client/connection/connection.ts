@@ -157,8 +157,7 @@ class Connection {
   #pausedMs = 0;
   /** Extra time allowed beyond `silenceMs` while the replies to very large commands are pending. */
   #longMs = 0;
-  readonly #gone: Promise<void>;
-  #settleGone!: () => void;
+  readonly #gone = Promise.withResolvers<void>();
 
   constructor(options: ConnectionOptions, { dialer, clock }: ClientEnvironment) {
     this.#options = options;
@@ -166,9 +165,6 @@ class Connection {
     this.address = formatAddress(options);
     this.#decoder = new ReplyDecoder(options.bulkForm);
     this.#deadlines = new Deadlines(clock);
-    this.#gone = new Promise((resolve) => {
-      this.#settleGone = resolve;
-    });
     const { host, port, tls } = options;
     this.#stream = dialer.connect({ host, port, tls, keepAliveMs, handler: this.#handler() });
   }
@@ -250,7 +246,7 @@ class Connection {
   close(): Promise<void> {
     if (this.#state !== "closed") this.#state = "closing";
     this.#endWhenIdle();
-    return this.#gone;
+    return this.#gone.promise;
   }
 
   /** Closes the connection immediately and fails all pending commands with `error`. */
@@ -387,7 +383,7 @@ class Connection {
     this.#watch?.cancel();
     if (error !== undefined) this.#failAll(error);
     if (this.#isIntroduced) this.#options.onClosed?.(error);
-    this.#settleGone();
+    this.#gone.resolve();
   }
 
   #failAll(error: ConnectionError): void {

@@ -1,5 +1,4 @@
 import { inspect } from "node:util";
-import { isNativeError } from "node:util/types";
 
 /** The number of characters that a dead letter keeps of each text. */
 const lengthMax = 4_096;
@@ -28,7 +27,7 @@ export function describeFailure(error: unknown, thrower = ""): string[] {
 
 function summaryOf(error: unknown): string {
   try {
-    return isNativeError(error) || typeof error === "string" ? String(error) : inspect(error);
+    return Error.isError(error) || typeof error === "string" ? String(error) : inspect(error);
   } catch {
     return "a value that cannot be converted to text";
   }
@@ -36,7 +35,7 @@ function summaryOf(error: unknown): string {
 
 /** The message of an `AggregateError` of a connection attempt is empty, and others often omit their code. */
 function codedSummaryOf(error: unknown): string {
-  const isPlain = typeof error === "object" && !isNativeError(error);
+  const isPlain = typeof error === "object" && !Error.isError(error);
   const known = ["name", "message", "code", "status"].map((name) => [name, propertyOf(error, name)] as const);
   const shown = isPlain
     ? Object.fromEntries(known.filter(([, value]) => /^(string|number)$/.test(typeof value)))
@@ -56,7 +55,7 @@ function causesOf(error: unknown): unknown[] {
   const found = new Set([error]);
   for (const each of found) {
     const errors = propertyOf(each, "errors");
-    const aggregated = Array.isArray(errors) ? errors.slice(0, causesMax).filter(isNativeError) : [];
+    const aggregated = Array.isArray(errors) ? errors.slice(0, causesMax).filter(Error.isError) : [];
     for (const cause of [propertyOf(each, "cause"), ...aggregated])
       if (cause != null && found.size <= causesMax) found.add(cause);
   }

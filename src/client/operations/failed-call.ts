@@ -113,7 +113,7 @@ export function withoutValues(message: string, words: Words): string {
     // The comparison ends before bytes that are not ASCII, which a server may decode in another way.
     const ascii = /^[ -~]*/.exec(start)![0];
     if (!text.includes(ascii)) continue;
-    const literal = ascii.replace(/[^\w ]/g, "\\$&");
+    const literal = RegExp.escape(ascii);
     // ACL SETUSER joins the arguments of a selector before it quotes them.
     const isJoined = name[0] === "acl" && argument.startsWith("(");
     const rest = isJoined ? ".*" : ascii === argument ? "" : ascii === start ? ".*" : "[^ -~].*";
