@@ -1,0 +1,3 @@
+import { testFullMember } from "./loads.ts";
+
+testFullMember(1);
