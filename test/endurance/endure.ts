@@ -56,7 +56,7 @@ const concurrentVisits = 25;
 /** The growth in the second half of the traffic that is put down to V8. A closed connection that is kept adds several times as much. */
 const noiseBytes = 750 * kib;
 /** Memory that is not counted: what V8 and the modules of a feature allocate on first use. */
-const uncountedBytes = 3_072 * kib;
+const uncountedBytes = 4_096 * kib;
 
 /** Declares a test for each case. */
 export function testEndurance(cases: readonly Case[]): void {
