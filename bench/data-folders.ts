@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync, type StatsFs, statfsSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, statfsSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import "../test/support/managed-process.ts";
@@ -68,6 +68,6 @@ export function whyNoData(
 }
 
 function fileSystemOf(folder: string): FileSystem {
-  const { type, bavail, bsize, frsize = bsize }: StatsFs & { frsize?: number } = statfsSync(folder);
+  const { type, bavail, frsize } = statfsSync(folder);
   return { type, freeBytes: bavail * frsize };
 }

@@ -14,7 +14,10 @@ if (process.pid === 1) {
     });
 }
 
-if (existsSync(new URL("../dist/cli/main.js", import.meta.url))) {
+if (Number.parseInt(process.versions.node, 10) < 26) {
+  console.error(`kvorum needs Node.js 26 or later, but this is ${process.version}: upgrade Node.js`);
+  process.exitCode = 1;
+} else if (existsSync(new URL("../dist/cli/main.js", import.meta.url))) {
   await import("../dist/cli/main.js");
 } else {
   console.error("kvorum is not built yet: run `npm ci` (or `npm run build`) in its folder first");

@@ -12,8 +12,8 @@ import { codeCachePath } from "./code-cache.ts";
 /** The file name of the bundle, which contains a hash of its contents. It is substituted by the build. */
 declare const BUNDLE_NAME: string;
 
-// Commander imports "node:process", which reads every enumerable property. Reading `stdin` makes a pipe non-blocking,
-// which fails the reads of the shell that shares it.
+// Commander imports "node:process", and that import reads every enumerable property of `process`. Accessing `stdin`
+// makes a pipe non-blocking, so a shell that shares the pipe would fail with EAGAIN.
 Object.defineProperty(process, "stdin", { enumerable: false });
 
 const filename = join(import.meta.dirname, BUNDLE_NAME);

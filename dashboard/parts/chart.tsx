@@ -42,7 +42,8 @@ export function Chart({ title, now, age, remark, times, lines, format }: ChartPr
   const names = lines.map(({ name }) => name).join(" ");
 
   useEffect(() => {
-    const element = container.current!;
+    // The refs are cleared before the cleanup runs, while the chart can still report its cursor.
+    const [element, text] = [container.current!, caption.current!];
     const reportCursor = (chart: uPlot): void => {
       const { idx } = chart.cursor;
       const { lines, format, remark } = shown.current;
@@ -51,7 +52,7 @@ export function Chart({ title, now, age, remark, times, lines, format }: ChartPr
         return value === null || value === undefined ? [] : [`${name} ${format(value)}`];
       });
       const time = chart.data[0][idx ?? -1];
-      caption.current!.textContent =
+      text.textContent =
         time === undefined ? remark : `${clock(time * 1000)}: ${values.join(" · ") || "no data"}`;
     };
     const chart = new uPlot(

@@ -31,7 +31,10 @@ declare const WebAssembly: {
   readonly Memory: new (pages: { initial: number; maximum: number }) => { readonly buffer: ArrayBuffer };
 };
 
-/** Returns the size of the mapped buffers, which V8 omits from its statistics of external memory. */
+/**
+ * Returns the size of the mapped buffers, which V8 omits from its statistics of external memory. It includes collected
+ * buffers until their finalizers have run.
+ */
 export function totalMappedBytes(): number {
   return mappedBytes;
 }

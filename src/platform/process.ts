@@ -33,7 +33,7 @@ export interface HostProcess {
   /** CPU time that the process has used. */
   cpuSeconds(): { readonly user: number; readonly system: number };
   /** CPU time that this thread has used; undefined if the platform does not report it. */
-  threadCpuSeconds?(): ReturnType<HostProcess["cpuSeconds"]> | undefined;
+  threadCpuSeconds?(): ReturnType<HostProcess["cpuSeconds"]>;
   /** The number of event loop iterations, and the time that they took without waiting. */
   loopUsage?(): { readonly iterations: number; readonly busyMs: number };
   /** The path of the Node.js executable. */
@@ -94,8 +94,7 @@ export const systemProcess: HostProcess = {
     allocate: allocateReleasable,
   },
   cpuSeconds: () => secondsOf(process.cpuUsage()),
-  // Bun lacks this function.
-  threadCpuSeconds: () => process.threadCpuUsage && secondsOf(process.threadCpuUsage()),
+  threadCpuSeconds: () => secondsOf(process.threadCpuUsage()),
   loopUsage: realLoopUsage,
   executable: process.execPath,
   watchLoop,

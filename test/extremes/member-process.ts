@@ -26,7 +26,7 @@ export class MemberProcess {
   async execute(task: Task): Promise<Result | string> {
     this.#child ??= this.#start();
     const child = this.#child;
-    const { promise, resolve } = deferred<Result | string>();
+    const { promise, resolve } = Promise.withResolvers<Result | string>();
     const onClose = (): void =>
       resolve(`crash: ${/^.*(?:FATAL|Error).*$/m.exec(this.#stderr)?.[0] ?? child.signalCode}`);
     const timer = setTimeout(resolve, timeoutMs, `timeout: no result after ${timeoutMs / 1000} s`);
@@ -63,11 +63,3 @@ export class MemberProcess {
 const timeoutMs = 300_000;
 /** The engine keeps its data outside the JavaScript heap, so only a single command can fill this. */
 const heapMiB = 512;
-
-function deferred<T>(): { promise: Promise<T>; resolve: (value: T) => void } {
-  let resolve!: (value: T) => void;
-  const promise = new Promise<T>((settle) => {
-    resolve = settle;
-  });
-  return { promise, resolve };
-}

@@ -27,7 +27,7 @@ export class BuildCopy extends TemporaryFolder {
   #compile(file: string, mutants: readonly Mutant[]): void {
     const source = withSwitches(readFileSync(join(this.path, file), "utf8"), mutants);
     const header = `import { isMutantActive } from "${relative(dirname(file), "test/mutation/switch.ts")}";\n`;
-    const { code } = transformSync(header + source.replace(/^#!.*/, ""), { loader: "ts", target: "es2023" });
+    const { code } = transformSync(header + source.replace(/^#!.*/, ""), { loader: "ts", target: "es2025" });
     writeFileSync(
       join(this.path, "dist", file.replace(/ts$/, "js")),
       code.replace(/(?<="\.[^"\n]+)\.ts"/g, '.js"'),

@@ -17,6 +17,6 @@ test("the compiled code of flushed scripts is freed", () => {
   };
   const before = heapBytesAfter(0, 100);
   const grownBytes = heapBytesAfter(100, 300) - before;
-  // Their code takes 10 MB. V8 keeps another 2 MB for a few more collections.
+  // The code of these 300 scripts takes 10 MB. V8 keeps another 2 MB for a few more collections.
   assert.ok(grownBytes < 6e6, `${grownBytes} bytes`);
 });

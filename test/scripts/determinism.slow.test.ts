@@ -127,7 +127,7 @@ test("old log entries keep the limits of their release", () => {
   assert.ok(Number(client.run("EVAL", depth, 0)) > 16_384);
 });
 
-test("the functions of math give the same bits as on the Node.js of earlier releases", () => {
+test("the functions of math give the same bits as in earlier releases of kvorum", () => {
   const names = "acos asin atan cos cosh exp log log10 sin sinh sqrt tan tanh".replaceAll(/\w+/g, "math.$&,");
   const script = `local bits = {} for i = 1, 2000 do local x = (i * 0.6180339887) % 1 * (i % 3 == 0 and 40 or 1)
     for _, f in ipairs({${names} function(x) return x ^ (i / 77) end, function(x) return math.atan2(x, i / 500) end}) do

@@ -220,8 +220,6 @@ export const storageLimits = {
    * a busy machine may be slow to start the program.
    */
   flockMsMax: 30_000,
-  /** Timeout for the external `df` program, which reveals a block size. A busy machine may be slow to start it. */
-  dfMsMax: 30_000,
   /**
    * Timeout for deciding which node gets the lock when several start simultaneously on one data directory.
    * This normally takes milliseconds, but longer on a busy machine.

@@ -30,8 +30,7 @@ export async function takeName(directory: string): Promise<(() => Promise<void>)
 function nameOf(id: string): string | undefined {
   if (process.platform === "win32") return `\\\\.\\pipe\\${id}`;
   if (process.platform !== "linux") return undefined;
-  // Pad the name to the maximum length so that all Node.js versions bind the same address. Older versions pad
-  // shorter names with zeros, and newer ones do not.
+  // Pad the name to the maximum length, as earlier releases of kvorum do, so that they bind the same address.
   return `\0${`${id}-`.padEnd(socketNameBytes - 1, "x")}`;
 }
 

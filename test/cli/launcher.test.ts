@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { constants, readFileSync } from "node:fs";
 import { test } from "node:test";
-import { startKvorum } from "../support/command-line.ts";
+import { runKvorum, startKvorum } from "../support/command-line.ts";
 import { procfs } from "../support/programs.ts";
 
 test("a node leaves its standard input blocking, because a shell may share it", procfs, async (t) => {
@@ -10,4 +10,11 @@ test("a node leaves its standard input blocking, because a shell may share it", 
   await node.sees(/serves on/);
   const [, flags] = /^flags:\s+(\d+)/m.exec(readFileSync(`/proc/${node.pid}/fdinfo/0`, "latin1"))!;
   assert.equal(Number.parseInt(flags!, 8) & constants.O_NONBLOCK, 0);
+});
+
+test("an older Node.js is refused before the program loads", async () => {
+  const preload = 'data:text/javascript,Object.defineProperty(process.versions,"node",{value:"24.16.0"})';
+  const { code, stdout, stderr } = await runKvorum(["--version"], { nodeOptions: ["--import", preload] });
+  assert.deepEqual([code, stdout], [1, ""]);
+  assert.match(stderr, /^kvorum needs Node.js 26 or later/);
 });
