@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { backupName } from "../log/snapshots/backup-name.ts";
+import { backupName, forkIndexOf, writerIdOf } from "../log/snapshots/backup-name.ts";
 import type { SnapshotMeta } from "../log/snapshots/snapshot-file.ts";
 import { SeriesSet } from "./series.ts";
 
@@ -36,4 +36,9 @@ test("other members, and a member that has rejoined with an empty directory, are
 test("with shards, the error lists the series of all shards", () => {
   const text = divergenceOf(["n1", 6, 1], ["copy-a-5~n1", 9, 2], ["copy-b-7~n1.1", 9, 2, "a", 1]);
   assert.match(text!, /one copy for all shards.*copy-b-7~n1\.1-\*/s);
+});
+
+test("only a copied directory writes under a name with its fork index", () => {
+  assert.equal(writerIdOf("n1", {}), "n1");
+  assert.equal(forkIndexOf(writerIdOf("n1", { copyId: "a", forkIndex: 5 })), 5);
 });

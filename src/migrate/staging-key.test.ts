@@ -177,3 +177,8 @@ test("a user's key is not taken for a staging key because of its words", () => {
     assert.ok(!isStagingName(name, 0, name.length - 1), end);
   }
 });
+
+test("a key that ends with a hash is not taken for a staging key", () => {
+  const name = Buffer.from(`session:of-a-signed-in-user:${"0123456789abcdef".repeat(2)}`);
+  assert.ok(!isStagingName(name, 0, name.length));
+});

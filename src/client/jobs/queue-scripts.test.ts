@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { newestClient } from "../../../test/support/engine/harness.ts";
 import { bundleScore } from "./bundles.ts";
-import { jobsSource, ownersSource } from "./listing-scripts.ts";
+import { inspectSource, jobsSource, ownersSource } from "./listing-scripts.ts";
 import { cancelSource, countJobs, countSource, retrySource } from "./queue-scripts.ts";
 
 /** The groups "g" and "other" of a queue, one second after the time of its IDs. In a command, `#N` is such an ID. */
@@ -121,4 +121,11 @@ test("a retry gives the job to its group once, whether that has passed the ID or
   queue.run("2 q dead 1-1", "EVAL", retrySource);
   const read = (group: string): string => queue.run(`XREADGROUP GROUP ${group} c STREAMS q >`);
   assert.deepEqual([read("g"), read("other")], ["q,#1,payload,1", "null"]);
+});
+
+test("an empty stream is taken for a queue only while it has a group", () => {
+  const queue = new Queue();
+  assert.equal(queue.run("2 q dead", "EVAL", inspectSource), "0,g,other,0");
+  for (const group of ["g", "other"]) queue.run(`XGROUP DESTROY q ${group}`);
+  assert.equal(queue.run("2 q dead", "EVAL", inspectSource), "null");
 });
