@@ -24,3 +24,16 @@ for (const [kind, argument] of [
     const client = Object.assign(run.client(), { scriptMemory: { isLimited: true, allowance } });
     assert.match(await client.call("EVAL", "return redis.call('SET', 'k', ARGV[1])", "0", argument), /^\+OK/);
   });
+
+test("a write shares an entry with the disconnects of blocked clients, even if they fill the batch", async (t) => {
+  const run = await DurableRun.start(new SimDisk());
+  t.after(() => run.close());
+  const client = run.client();
+  assert.equal(await client.call("SET", "k", "v"), "+OK\r\n");
+  const { member } = run.durable;
+  const { lastIndex } = member.status;
+  using _ = lowerLimits({ batchBytesMax: new Batch(new Slab()).bytes });
+  member.waiting.departures.doubt();
+  assert.equal(await client.call("SET", "k", "w"), "+OK\r\n");
+  assert.equal(member.status.lastIndex, lastIndex + 1);
+});

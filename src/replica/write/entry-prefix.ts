@@ -19,18 +19,21 @@ export class EntryPrefix {
     this.#subscriberUpdates = new SubscriberUpdates(parts);
   }
 
+  /** Logs the changed subscriptions of this member, which only scripts can see. Returns false if the script must be held. */
+  addSubscriptions(request: Request, quorum: number): boolean {
+    return this.#subscriberUpdates.precede(request, quorum);
+  }
+
   /**
-   * Logs what has changed at this member before a write arrived: subscriptions, which only scripts can see, and the
-   * disconnects of blocked clients. Returns false if the write must be held.
+   * Logs the disconnects of blocked clients. The write must not be held if they fill the batch, because every batch
+   * repeats them until they are applied.
    */
-  addChanges(request: Request, quorum: number, mayRunScript: boolean): boolean {
+  addDepartures(quorum: number): void {
     const queue = this.#queue;
     const hasCapacity = queue.accepts(quorum);
-    if (mayRunScript && !this.#subscriberUpdates.precede(request, quorum)) return false;
     this.#departures.report();
     // The report may have begun the batch with the default quorum. Restore the quorum of the client's write.
     if (hasCapacity && queue.open.writes > 0) queue.open.writeQuorum = quorum;
-    return true;
   }
 
   /**

@@ -110,7 +110,10 @@ export class Writes {
     // A delayed write must add nothing to the batch: sealing it retries the write, which would log entries in a loop.
     if (split === undefined && !this.#queue.accepts(wanted, signature)) return HOLD;
     if (this.#reads.hasLongRead(origin)) return HOLD;
-    if (!this.#entryPrefix.addChanges(request, wanted, signature !== undefined)) return HOLD;
+    if (signature !== undefined && !this.#entryPrefix.addSubscriptions(request, wanted)) return HOLD;
+    // The subscriptions may have filled the batch.
+    if (split === undefined && !this.#queue.accepts(wanted)) return HOLD;
+    this.#entryPrefix.addDepartures(wanted);
     if (split !== undefined && this.#reads.has(origin)) {
       // The parts of the write may be logged much later, so the client's earlier reads get an entry of their own.
       this.#queue.addTick();
@@ -122,8 +125,6 @@ export class Writes {
         split,
         wanted,
       );
-    // The changes may have filled the batch.
-    if (!this.#queue.accepts(wanted)) return HOLD;
     if (mayBeSlow) this.#entryPrefix.addSettings(request, wanted, signature !== undefined);
     this.#reads.moveToBatch(origin);
     this.#queue.addWrite(logged, db, origin, wanted, isBlocking ? pagesPerWait : undefined);
