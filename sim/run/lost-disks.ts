@@ -12,6 +12,8 @@ import type { Orders } from "./orders.ts";
 
 /** The interval between the membership changes that make a node a member again. */
 const everyMs = 150;
+/** The time after the faults by which all requested membership changes have ended. */
+const changesEndMs = 20_000;
 
 /**
  * Faults that replace a node's disk: with an empty one under the same id, or by mistake with another node's.
@@ -47,6 +49,19 @@ export class LostDisks {
     this.#isOver = true;
     // A damaged disk is replaced regardless.
     for (const node of this.#nodes) this.#putBack(node);
+    this.#world.scheduler.after(changesEndMs, () => this.#replaceOutdated());
+  }
+
+  /** Rejoins a member that a delayed request has added after it lost its disk, and so with its former incarnation. */
+  #replaceOutdated(): void {
+    if (this.#lost !== undefined) return;
+    for (const { id, about, isVoter } of this.#orders.leader?.member?.inForce.configuration.members ?? []) {
+      const node = this.#nodes.find((one) => one.id === id)!;
+      if (about === String(node.incarnation)) continue;
+      [this.#lost, this.#wasMember, this.#wasVoter] = [node, true, isVoter];
+      this.#bringBack(node);
+      return;
+    }
   }
 
   /** Wipes a node's disk (the "amnesia" fault). */
