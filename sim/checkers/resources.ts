@@ -95,7 +95,8 @@ export function boundsAtRest(nodes: number): Bounds {
     "ReplicatedCounts.views": 256,
     // The last batch of each member that has written in this term.
     "MembershipChanges.lastForwarded": nodes,
-    ...each("Inflights.indexes Inflights.sizes", 2 * limits.inflightMessagesMax),
+    // A leader also keeps its uncommitted entries in such a ring. The checker of bounds allows 1,000 of them.
+    ...each("Inflights.indexes Inflights.sizes", 2 * Math.max(limits.inflightMessagesMax, 1_000)),
 
     // Deleting keys removes neither log entries nor snapshots. These describe the files, which retention limits.
     "EntryCache.bytes": limits.logCacheBytesMax,

@@ -268,6 +268,22 @@ export class SimRun {
     return await this.#until(() => clients.every((client) => client.isAtRest), limitMs);
   }
 
+  /** Waits until all members have applied the log. On a slow disk that takes minutes, so it waits while the backlog shrinks. */
+  async #untilSettled(): Promise<boolean> {
+    const isDone = (): boolean => this.#isSettled && !this.#operator.isBusy;
+    const backlog = (): number =>
+      Math.max(
+        ...this.#members.map(
+          ({ alive }) => (alive?.member?.status?.lastIndex ?? 0) - (alive?.member?.appliedIndex ?? 0),
+        ),
+      );
+    for (let before = Number.POSITIVE_INFINITY; backlog() < before;) {
+      before = backlog();
+      if (await this.#until(isDone, this.world.scheduler.nowMs + restMsMax)) return true;
+    }
+    return false;
+  }
+
   async #liveness(greedy: GreedyClient | undefined): Promise<void> {
     const { scheduler } = this.world;
     const { convergence } = this.#watch.checkers;
@@ -295,8 +311,7 @@ export class SimRun {
     await this.#advance(scheduler.nowMs + 10);
     if (!(await this.#until(() => this.#followsWall, scheduler.nowMs + restMsMax)))
       this.#violations.add("Keys that end at a point of the calendar go by the clocks of a minority.");
-    const isDone = (): boolean => this.#isSettled && !this.#operator.isBusy;
-    if (!(await this.#until(isDone, scheduler.nowMs + restMsMax)))
+    if (!(await this.#untilSettled()))
       this.#violations.add(`The nodes do not come to the same state: ${this.#stateSummary}.`);
     else {
       for (const { nodeProcess } of this.#members) this.#watch.hash(nodeProcess!);
