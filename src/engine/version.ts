@@ -198,6 +198,10 @@ export const introducedIn = {
   // Release 0.7.0
   /** Popped elements are put back under their first name even while the renamed or moved key exists. */
   firstNameReturns: 13,
+  /** The ACL rules `db=`, `alldbs` and `resetdbs` confine a user to databases. */
+  databasePermissions: 13,
+  /** A log entry can limit what its scripts and copies add to each database. */
+  databaseLimits: 13,
 } as const;
 
 /** The highest engine version that this release supports. */
