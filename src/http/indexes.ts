@@ -21,7 +21,7 @@ export function indexesFor(
   for (const { definition, statistics } of all.sort((a, b) => rankOf(a.statistics) - rankOf(b.statistics))) {
     const { name, schema } = definition;
     const args = encodeArguments([Buffer.from("FT.INFO"), Buffer.from(name, "latin1")]);
-    if (denialOf(user, info, args, engineVersionMax, indexes) !== undefined) continue;
+    if (denialOf(user, info, args, 0, engineVersionMax, indexes) !== undefined) continue;
     if (listed.length === limits.overviewIndexesMax) return { indexes: listed, hasMoreIndexes: true };
     const { documents, bytes, failures, lastFailure, progress, isPaused } = statistics;
     const { keyType, prefixes } = schema;

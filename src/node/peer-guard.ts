@@ -70,7 +70,7 @@ export class PeerGuard implements Guard {
     const { access, settings } = this.#parts.server();
     const user = access.users.get(defaultUser)!;
     const needsCertificate = settings.tlsAuthClients === "yes" && !access.needsPassword;
-    return user.rules.isOn && !needsCertificate && denialOf(user, sync, syncRequest) === undefined;
+    return user.rules.isOn && !needsCertificate && denialOf(user, sync, syncRequest, 0) === undefined;
   }
 
   /** Whether a node takes part in founding the cluster, which has no users until that is done. */

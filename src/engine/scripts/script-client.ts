@@ -186,7 +186,7 @@ export class ScriptClient {
     if (user === undefined) return undefined;
     // The check of an index compares all its prefixes, or fails to parse them.
     if (command.group === "search") spend(stepsPerThrow + limits.searchPrefixesMax * stepsPerArgument);
-    return denialOf(user, command, args, state.version, state.indexes);
+    return denialOf(user, command, args, this.db, state.version, state.indexes);
   }
 
   /**
@@ -324,7 +324,7 @@ export class ScriptClient {
       const { reason } = denial;
       const object = deniedObject(denial, command, args);
       state.users.onDenied({ reason, context: "lua", object, user: this.user!.name, out: this.callerOut });
-      if (!state.rules.redis8Replies) return legacyDenials[reason];
+      if (!state.rules.redis8Replies && reason !== "database") return legacyDenials[reason];
       return `ERR ACL failure in script: ${denialMessage(denial, this.user!.name, command)}`;
     }
     // A read-only script runs on only one member, so it may not publish. Redis forbids that too.
@@ -411,7 +411,7 @@ const legacyArities: ReadonlyMap<string, Pick<Command, "arity"> & { readonly unt
   ]);
 
 /** The errors of Redis 7.0 for a denied command. */
-const legacyDenials: Readonly<Record<Denial["reason"], string>> = {
+const legacyDenials: Readonly<Record<Exclude<Denial["reason"], "database">, string>> = {
   command: "ERR The user executing the script can't run this command or subcommand",
   key: "ERR The user executing the script can't access at least one of the keys mentioned in the command arguments",
   channel: "ERR The user executing the script can't publish to the channel mentioned in the command",

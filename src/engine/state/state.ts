@@ -167,7 +167,7 @@ export class State {
     this.subscribers = new ReplicatedCounts(this.tables);
     this.settings = new StoredSettings(this.tables, this);
     this.functions = new Functions(this.tables, this);
-    this.users = new Users(this.tables);
+    this.users = new Users(this.tables, this.settings);
     this.indexes = new Indexes(this);
     this.shard = new ShardState(this.tables, () => this.keyspaces[0]!, this);
     this.sessions = new Sessions(context, this, (id) => {

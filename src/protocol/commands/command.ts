@@ -84,6 +84,7 @@ export function toCommand(
     leaseAt: row.leaseAt,
     lastsForEntry: row.lastsForEntry,
     namesDatabase: row.namesDatabase,
+    usesDatabases: row.usesDatabases,
     flushes: row.flushes,
     needsCluster: row.needsCluster,
     hasShortReply: row.hasShortReply,

@@ -161,6 +161,11 @@ export interface CommandDefinition {
   readonly lastsForEntry?: true;
   /** Set if an argument of a write can name a database. */
   readonly namesDatabase?: true;
+  /**
+   * The databases that ACL rules must allow, apart from those that the arguments name. The default is "all" for a command
+   * that flushes or reaches all keys, and "selected" for one that has keys or is in @keyspace, @read or @write.
+   */
+  readonly usesDatabases?: "none" | "selected" | "all";
   /** For a command that deletes all keys, the databases that it empties. */
   readonly flushes?: "selected" | "all";
   /** Set for a read that is refused if the node is not a cluster. */

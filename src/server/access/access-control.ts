@@ -1,3 +1,4 @@
+import { parseInt64 } from "../../base/int64.ts";
 import { oneShardSuffix, runsScript } from "../../engine/scripts/route.ts";
 import type { IndexLookup } from "../../engine/state/users/reached-keys.ts";
 import {
@@ -123,7 +124,7 @@ export class AccessControl {
       );
       const compiled = (name: string, rules: string): User => {
         const before = this.#users.get(name);
-        return before?.text === rules ? before : userOf(name, rules, users.leasedKeys);
+        return before?.text === rules ? before : userOf(name, rules, users);
       };
       const all = new Map(
         rows.filter((row) => !isRole(row)).map(([name, rules]) => [name, compiled(name, rules)]),
@@ -233,13 +234,19 @@ export class AccessControl {
     return !state.isAuthenticated && this.needsLogin(this.#certifiedNames.get(state));
   }
 
-  /** Returns the NOPERM error if the client may not execute a command, or "" if it may. For `indexes`, see `denialOf`. */
-  refusalOf(client: ClientContext, command: Command, args: Arguments, indexes?: IndexLookup): string {
+  /** Returns the NOPERM error if the client may not execute a command in database `db`, or "" if it may. For `indexes`, see `denialOf`. */
+  refusalOf(
+    client: ClientContext,
+    command: Command,
+    args: Arguments,
+    db: number = client.state.transaction?.db ?? client.state.db,
+    indexes?: IndexLookup,
+  ): string {
     const { users } = this;
     // Check a link even if this shard has no users: it may act as a restricted user that has not been copied yet.
     if (this.#isOpen && !client.state.port.isPreauthenticated) return "";
     const user = users.get(client.state.user);
-    const denial = user === undefined ? noUser : clientDenialOf(user, command, args, indexes);
+    const denial = user === undefined ? noUser : clientDenialOf(user, command, args, db, indexes);
     // Members check a script's commands and FT.DROPINDEX against the stored users.
     if (denial === undefined)
       return this.#unstored && !user!.isAll && needsUser(command) ? usersNotStored : "";
@@ -296,17 +303,19 @@ export class AccessControl {
     if (this.users.size > 0 && this.#isOpen && !mayBeFull && !mayCoverOneShard) return queued;
     const args = new Arguments();
     let refusal = "";
+    let db = 0;
     /** A copy of the commands so far. It is only made once a command has to be changed. */
     let admitted: BulkList | undefined;
     queued.scan((bytes, from, to, index) => {
       // Databases and commands alternate.
       if (index % 2 === 0) {
+        db = Number(parseInt64(bytes, from, to));
         admitted?.add(bytes, from, to);
         return true;
       }
       readWholeCommand(bytes, from, args);
       const command = commandOf(args);
-      refusal = this.refusalOf(client, command, args);
+      refusal = this.refusalOf(client, command, args, db);
       if (refusal !== "") return false;
       const isFull =
         runsScript(command) &&

@@ -15,7 +15,7 @@ export interface DeniedRequest {
   readonly reason: Denial["reason"] | "auth";
   /** The context in which the command ran. */
   readonly context: "toplevel" | "multi" | "lua";
-  /** The command, key or channel that was denied. */
+  /** The command, database, key or channel that was denied. */
   readonly object: string;
   readonly user: string;
   /** The monotonic and Unix time of the last denial in ms. `client` is that client's CLIENT LIST line. */

@@ -56,7 +56,7 @@ export async function accessOf(
 export function permissionOf({ access }: ServerContext, name: string | undefined): Access {
   if (name === undefined) return "unknown";
   const user = access.users.get(name);
-  return user !== undefined && denialOf(user, info, request) === undefined ? "allowed" : "forbidden";
+  return user !== undefined && denialOf(user, info, request, 0) === undefined ? "allowed" : "forbidden";
 }
 
 const info = commandNamed("info")!;

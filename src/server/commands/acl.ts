@@ -123,24 +123,27 @@ function getUser({ out, server }: ClientContext, args: Arguments): void {
     return;
   }
   const [root, ...others] = user.rules.selectors;
-  out.map(6);
+  // Redis has no field for databases.
+  const { flags, hasDatabaseRules } = user.rules;
+  out.map(hasDatabaseRules ? 7 : 6);
   out.bulkText("flags");
-  const { flags } = user.rules;
   out.set(flags.length);
   for (const flag of flags) out.bulkText(flag);
   out.bulkText("passwords");
   writeTexts(out, [...user.rules.passwords]);
-  writeSelector(out, root!);
+  writeSelector(out, root!, hasDatabaseRules);
   out.bulkText("selectors");
   out.array(others.length);
   for (const selector of others) {
-    out.map(3);
-    writeSelector(out, selector);
+    out.map(hasDatabaseRules ? 4 : 3);
+    writeSelector(out, selector, hasDatabaseRules);
   }
 }
 
-function writeSelector(out: ReplyWriter, { commandText, keyText, channelText }: SelectorRules): void {
+function writeSelector(out: ReplyWriter, selector: SelectorRules, withDatabases: boolean): void {
+  const { commandText, keyText, channelText, databaseText } = selector;
   for (const text of ["commands", commandText, "keys", keyText, "channels", channelText]) out.bulkText(text);
+  if (withDatabases) for (const text of ["databases", databaseText]) out.bulkText(text);
 }
 
 /** ACL CAT [category] */
@@ -159,7 +162,7 @@ function cat({ out }: ClientContext, args: Arguments): void {
 }
 
 /** ACL DRYRUN name command [argument ...] */
-function dryRun({ out, server }: ClientContext, args: Arguments): void {
+function dryRun({ out, server, state }: ClientContext, args: Arguments): void {
   const user = server.access.users.get(args.text(2));
   if (user === undefined) {
     out.error(`ERR User '${args.quoted(2)}' not found`);
@@ -179,10 +182,12 @@ function dryRun({ out, server }: ClientContext, args: Arguments): void {
     out.error(`ERR wrong number of arguments for '${command.fullName}' command`);
     return;
   }
-  const denial = clientDenialOf(user, command, tried, server.replica.store.indexes);
+  const denial = clientDenialOf(user, command, tried, state.db, server.replica.store.indexes);
   if (denial === undefined) out.ok();
   else if (denial.reason === "command")
     out.bulkText(`User ${user.name} has no permissions to run the '${command.fullName}' command`);
+  else if (denial.reason === "database")
+    out.bulkText(`User ${user.name} has no permissions to access database ${tried.quoted(denial.at)}`);
   else
     out.bulkText(
       `User ${user.name} has no permissions to access the '${tried.quoted(denial.at)}' ${denial.reason}`,

@@ -100,7 +100,8 @@ function sync(client: ClientContext, args: Arguments): void {
   const user = server.access.users.get(state.user);
   // `redis-cli --cluster backup` sends no REPLCONF, and `redis-cli --rdb` continues if it is denied.
   const skipsHandshake =
-    state.hasSlotMap || (user !== undefined && denialOf(user, commandNamed("replconf")!, args) !== undefined);
+    state.hasSlotMap ||
+    (user !== undefined && denialOf(user, commandNamed("replconf")!, args, state.db) !== undefined);
   if (!isRdbOnly && (isReplica || !(acceptsDelimiter || skipsHandshake))) {
     out.error(`${noReplication}, or 'redis-cli --rdb' 6.0 or later for an RDB file`);
     return;

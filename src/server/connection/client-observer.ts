@@ -208,7 +208,8 @@ export class ClientObserver extends CommandObserver {
 
   override refusalOfRead(command: Command, args: Arguments): string {
     const { access, replica } = this.#server;
-    return access.refusalOf(this.#connection, command, args, replica.store.indexes);
+    // Only database 0 has indexes.
+    return access.refusalOf(this.#connection, command, args, 0, replica.store.indexes);
   }
 
   override onScriptRejection(command: Command | undefined, error: string): void {

@@ -27,7 +27,7 @@ export class Stats {
   wrongLogins = 0;
   busyLogins = 0;
   /** Number of denied logins and commands, by their reason in ACL LOG. */
-  denials = { auth: 0, command: 0, key: 0, channel: 0 };
+  denials = { auth: 0, database: 0, command: 0, key: 0, channel: 0 };
   /** Number of clients disconnected for exceeding their output buffer limit. */
   overflowedClients = 0;
   /** Number of clients disconnected by `maxmemory-clients`. */
@@ -176,7 +176,7 @@ export class Stats {
     this.loginTimeouts = 0;
     this.wrongLogins = 0;
     this.busyLogins = 0;
-    this.denials = { auth: 0, command: 0, key: 0, channel: 0 };
+    this.denials = { auth: 0, database: 0, command: 0, key: 0, channel: 0 };
     this.overflowedClients = 0;
     this.evictedClients = 0;
     this.protocolErrors = 0;

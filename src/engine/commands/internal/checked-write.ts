@@ -25,7 +25,7 @@ function runIfAllowed(x: Execution): void {
   }
   inner.takeRest(args, innerAt);
   const user = state.users.permissionsOf(args.text(2), state.version);
-  const denial = denialOf(user, command, inner, state.version, state.indexes);
+  const denial = denialOf(user, command, inner, db, state.version, state.indexes);
   // A transaction has already been charged for the memory that the write holds.
   if (denial === undefined) x.extraWork = x.executor.executeInside(command, inner, db, out);
   else {

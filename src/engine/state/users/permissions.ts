@@ -6,19 +6,26 @@ import type { Command, KeyUse } from "../../../protocol/commands/definition.ts";
 import { hasClaimOption, keyPositions, keySpecsOf } from "../../../protocol/commands/keys.ts";
 import { commandNamed, commands } from "../../../protocol/commands/table.ts";
 import { rulesAt } from "../../version.ts";
+import { AllowedDatabases } from "./allowed-databases.ts";
 import { KeyPatterns } from "./key-patterns.ts";
 import type { LeasedKeys } from "./leased-keys.ts";
 import { type IndexLookup, reachedKeyChecks } from "./reached-keys.ts";
 import { READ, type SelectorRules, WRITE } from "./selector-rules.ts";
 
 /**
- * Why the ACL denies a command. The checks run in the order command, key, channel. If several selectors deny
+ * Why the ACL denies a command. The checks run in the order database, command, key, channel. If several selectors deny
  * the command, ACL LOG and errors report the denial from the latest check in that order.
  */
 export interface Denial {
-  readonly reason: "command" | "key" | "channel";
-  /** Index of the denied key or channel argument; 0 if the command itself is denied. */
+  readonly reason: "database" | "command" | "key" | "channel";
+  /** Index of the denied database, key or channel argument; 0 if the denial concerns the whole command. */
   readonly at: number;
+}
+
+/** The parts of the replicated state that ACL checks read. */
+export interface AclState {
+  readonly leasedKeys: LeasedKeys;
+  readonly settings: { readonly databases: number };
 }
 
 const transferCommands: readonly string[] =
@@ -52,16 +59,23 @@ export class Permissions {
   readonly #keys: KeyPatterns;
   readonly #leased: LeasedKeys;
   readonly #channels: readonly Pattern[];
+  /** Undefined if all databases are allowed. */
+  readonly #databases: AllowedDatabases | undefined;
 
-  constructor(rules: SelectorRules, leased: LeasedKeys, version: number) {
-    this.#leased = leased;
+  constructor(rules: SelectorRules, state: AclState, version: number) {
+    this.#leased = state.leasedKeys;
+    this.#databases = rules.databases && new AllowedDatabases(rules.databases, state);
     this.#rules = rules;
     if (rules.allowsCommands) this.#allowed.fill(1);
     for (const rule of rules.commands) this.#apply(rule, version);
     this.#keys = new KeyPatterns(rules.keys);
     this.#channels = [...rules.channels].map(patternOf);
     const denied = commands.filter(({ id }) => this.#allowed[id] === 0);
-    this.isRoot = rules.allowsKeys && rules.allowsChannels && denied.every(isOptionalForRoot);
+    this.isRoot =
+      rules.allowsKeys &&
+      rules.allowsChannels &&
+      rules.databases === undefined &&
+      denied.every(isOptionalForRoot);
     this.isAll = this.isRoot && denied.length === 0;
   }
 
@@ -97,10 +111,18 @@ export class Permissions {
     return this.#ruled.has(id);
   }
 
-  /** Returns why a command is denied under this engine version, or undefined if it is allowed. */
-  check(command: Command, args: Arguments, version: number, indexes?: IndexLookup): Denial | undefined {
-    if (this.isAll || this.#allowsSingleKey(command, args) || command.flags.includes("no_auth"))
-      return undefined;
+  /** Returns why a command is denied in database `db` under this engine version, or undefined if it is allowed. */
+  check(
+    command: Command,
+    args: Arguments,
+    db: number,
+    version: number,
+    indexes?: IndexLookup,
+  ): Denial | undefined {
+    if (this.isAll) return undefined;
+    const at = this.#databases?.check(command, args, db);
+    if (at !== undefined) return { reason: "database", at };
+    if (this.#allowsSingleKey(command, args) || command.flags.includes("no_auth")) return undefined;
     if (!this.#allowsCommand(command, args)) return { reason: "command", at: 0 };
     return this.#deniedKey(command, args, version, indexes) ?? this.#deniedChannel(command, args);
   }
@@ -147,6 +169,10 @@ export class Permissions {
     for (let at = 1; at < end; at++)
       if (!this.allowsChannel(args.text(at), subscribes === "patterns")) return { reason: "channel", at };
     return undefined;
+  }
+
+  allowsDatabase(db: number): boolean {
+    return this.#databases?.has(db) ?? true;
   }
 
   /** Whether a channel may be used. A subscription pattern must appear in the rules literally. */

@@ -1,5 +1,3 @@
-import { parseInt64 } from "../../../base/int64.ts";
-import { viewOf } from "../../../base/words.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { Command, KeyReach } from "../../../protocol/commands/definition.ts";
 import { commands } from "../../../protocol/commands/table.ts";
@@ -8,7 +6,7 @@ import type { Schema } from "../../../search/schema.ts";
 import { parsePrefixes } from "../../../search/syntax/schema.ts";
 import { parseKeyRange } from "../history/range-arguments.ts";
 import type { KeyPatterns } from "./key-patterns.ts";
-import type { LeasedKeys } from "./leased-keys.ts";
+import { type LeasedKeys, leaseIdAt } from "./leased-keys.ts";
 import { READ, WRITE } from "./selector-rules.ts";
 
 /**
@@ -62,12 +60,9 @@ function allKeys(requiredAccess: number): Check {
 }
 
 function keysOfLease(requiredAccess: number, at: number = 2): Check {
-  return ({ bytes, start, end, count }, patterns, leased) => {
-    const number = count > at ? parseInt64(bytes, start[at]!, end[at]!) : undefined;
-    if (number === undefined) return undefined;
-    const id = Buffer.alloc(8);
-    viewOf(id).setBigInt64(0, BigInt(number));
-    return leased.areAllowed(id, patterns, requiredAccess) ? undefined : at;
+  return (args, patterns, leased) => {
+    const id = leaseIdAt(args, at);
+    return id === undefined || leased.areAllowed(id, patterns, requiredAccess) ? undefined : at;
   };
 }
 

@@ -5,7 +5,7 @@ export const READ = 1;
 export const WRITE = 2;
 
 /**
- * The rules of one ACL selector: the allowed commands, keys and channels. They are stored as text, since
+ * The rules of one ACL selector: the allowed commands, keys, channels and databases. They are stored as text, since
  * members of different releases know different commands and must reach the same state.
  */
 export class SelectorRules {
@@ -23,6 +23,8 @@ export class SelectorRules {
   readonly keys: Map<string, number> = new Map();
   allowsChannels = false;
   readonly channels: Set<string> = new Set();
+  /** The allowed databases in ascending order; undefined if all are allowed. */
+  databases: ReadonlySet<number> | undefined = undefined;
   readonly #version: number;
 
   /** `version` is the engine version whose syntax applies. */
@@ -55,6 +57,7 @@ export class SelectorRules {
         this.#subcommands.clear();
         return "";
     }
+    if (isDatabaseRule(word) && rulesAt(this.#version).databasePermissions) return this.#setDatabases(word);
     if (word.startsWith("~") || word.startsWith("%")) return this.#addKeys(rule);
     if (word.startsWith("&")) return this.#addChannels(rule.slice(1));
     if (!/^[+-]@?[^@|]/.test(word) || hasSpace(word, this.#version)) return wrongSyntax;
@@ -79,6 +82,20 @@ export class SelectorRules {
     if (this.allowsChannels) return afterAllChannels;
     if (hasSpace(pattern, this.#version)) return wrongSyntax;
     this.channels.add(pattern);
+    return "";
+  }
+
+  /** As in Valkey, a list replaces the earlier one, and may name databases that do not exist. */
+  #setDatabases(rule: string): string {
+    if (rule.endsWith(",")) return wrongSyntax;
+    const numbers: number[] = [];
+    for (const item of rule.startsWith("db=") ? rule.slice(3).split(",") : []) {
+      if (!/^[ \t-\r]*[+-]?\d+$/.test(item)) return wrongSyntax;
+      const db = Number(item);
+      if (db < 0 || db >= 2 ** 31) return "The provided database ID is out of range";
+      numbers.push(db);
+    }
+    this.databases = rule === "alldbs" ? undefined : new Set(numbers.sort((a, b) => a - b));
     return "";
   }
 
@@ -118,11 +135,21 @@ export class SelectorRules {
     return this.allowsChannels ? "&*" : [...this.channels].map((pattern) => `&${pattern}`).join(" ");
   }
 
-  /** All rules as text, from which `apply` rebuilds the same selector. */
+  get databaseText(): string {
+    if (this.databases === undefined) return "alldbs";
+    return this.databases.size === 0 ? "" : `db=${[...this.databases].join(",")}`;
+  }
+
+  /** All rules as text, from which `apply` rebuilds the same selector. It omits `alldbs`, which Redis does not know. */
   get text(): string {
     const channels = [this.allowsChannels ? "" : "resetchannels", this.channelText];
-    return [this.keyText, ...channels, this.commandText].filter((part) => part !== "").join(" ");
+    const databases = this.databases === undefined ? "" : this.databaseText || "resetdbs";
+    return [this.keyText, ...channels, databases, this.commandText].filter((part) => part !== "").join(" ");
   }
+}
+
+export function isDatabaseRule(rule: string): boolean {
+  return /^(?:db=|alldbs$|resetdbs$)/i.test(rule);
 }
 
 /** The prefix of a key pattern, indexed by its access bits. */

@@ -100,6 +100,11 @@ export class UserRules {
     return "";
   }
 
+  /** Whether any selector is confined to databases. */
+  get hasDatabaseRules(): boolean {
+    return this.selectors.some(({ databases }) => databases !== undefined);
+  }
+
   /** The flags that ACL GETUSER shows. */
   get flags(): string[] {
     const flags = [this.isOn ? "on" : "off", this.needsNoPassword ? "nopass" : "", this.#payload];
@@ -141,6 +146,7 @@ const resetRules = [
   "resetpass",
   "resetkeys",
   "resetchannels",
+  "alldbs",
   "off",
   "sanitize-payload",
   "clearselectors",

@@ -1,8 +1,7 @@
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { Command } from "../../../protocol/commands/definition.ts";
 import { engineVersionMax } from "../../version.ts";
-import type { LeasedKeys } from "./leased-keys.ts";
-import { type Denial, Permissions } from "./permissions.ts";
+import { type AclState, type Denial, Permissions } from "./permissions.ts";
 import type { IndexLookup } from "./reached-keys.ts";
 import { UserRules } from "./user-rules.ts";
 
@@ -22,11 +21,11 @@ export interface User {
 export function userOf(
   name: string,
   text: string,
-  leased: LeasedKeys,
+  state: AclState,
   version: number = engineVersionMax,
 ): User {
   const rules = UserRules.from(text, version);
-  const permissions = rules.selectors.map((selector) => new Permissions(selector, leased, version));
+  const permissions = rules.selectors.map((selector) => new Permissions(selector, state, version));
   return {
     name,
     text,
@@ -38,8 +37,8 @@ export function userOf(
 }
 
 /**
- * Returns why a user may not execute a command, or undefined if it may. If all selectors deny it, returns the
- * denial from the latest check (command, then key, then channel), and among those the one with the highest
+ * Returns why a user may not execute a command in database `db`, or undefined if it may. If all selectors deny it, returns the
+ * denial from the latest check (database, command, key, channel), and among those the one with the highest
  * argument index. Code that runs while a log entry is applied must pass the state's current engine `version`,
  * so that replayed entries keep their original results.
  *
@@ -50,12 +49,13 @@ export function denialOf(
   user: User,
   command: Command,
   args: Arguments,
+  db: number,
   version: number = engineVersionMax,
   indexes?: IndexLookup,
 ): Denial | undefined {
-  let nearest: Denial = noUser;
+  let nearest: Denial = noDatabase;
   for (let i = 0; i < user.permissions.length; i++) {
-    const denial = user.permissions[i]!.check(command, args, version, indexes);
+    const denial = user.permissions[i]!.check(command, args, db, version, indexes);
     if (denial === undefined) return undefined;
     const nearer = reasons.indexOf(denial.reason) - reasons.indexOf(nearest.reason);
     if (nearer > 0 || (nearer === 0 && denial.at > nearest.at)) nearest = denial;
@@ -71,24 +71,26 @@ export function clientDenialOf(
   user: User,
   command: Command,
   args: Arguments,
+  db: number,
   indexes?: IndexLookup,
 ): Denial | undefined {
-  const denial = denialOf(user, command, args, engineVersionMax, indexes);
+  const denial = denialOf(user, command, args, db, engineVersionMax, indexes);
   if (denial === undefined || !command.fullName.startsWith("consistency|")) return denial;
   return user.permissions.some((one) => one.hasRuleFor(command)) ? denial : undefined;
 }
 
-const reasons: readonly Denial["reason"][] = ["command", "key", "channel"];
+const reasons: readonly Denial["reason"][] = ["database", "command", "key", "channel"];
+const noDatabase: Denial = { reason: "database", at: 0 };
 /** The denial for a user that was deleted. */
 export const noUser: Denial = { reason: "command", at: 0 };
 
-/** Returns the command, key or channel that ACL LOG shows for a denial. */
+/** Returns the command, database, key or channel that ACL LOG shows for a denial. */
 export function deniedObject({ at }: Denial, command: Command, args: Arguments): string {
   return at === 0 ? command.fullName : args.text(at);
 }
 
-/** Describes a denial in the words of Redis, without an error code. */
+/** Describes a denial in the words of Redis and Valkey, without an error code. */
 export function denialMessage({ reason }: Denial, userName: string, { fullName }: Command): string {
   if (reason === "command") return `User ${userName} has no permissions to run the '${fullName}' command`;
-  return `No permissions to access a ${reason}`;
+  return `No permissions to access ${reason === "database" ? "" : "a "}${reason}`;
 }

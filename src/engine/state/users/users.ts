@@ -4,14 +4,14 @@ import { SessionOwners } from "../sessions/owners.ts";
 import { RowKey } from "../tables/row-key.ts";
 import { Rows, type Tables, tables } from "../tables/tables.ts";
 import { LeasedKeys } from "./leased-keys.ts";
-import type { Denial } from "./permissions.ts";
+import type { AclState, Denial } from "./permissions.ts";
 import { type User, userOf } from "./user.ts";
 
 /** An ACL denial by the engine: of a command that a script called, or of one after KVORUM FOR. */
 export interface EngineDenial {
   readonly reason: Denial["reason"];
   readonly context: "toplevel" | "multi" | "lua";
-  /** The command, the key or the channel, as latin1 text. */
+  /** The command, the database, the key or the channel, as latin1 text. */
   readonly object: string;
   readonly user: string;
   /**
@@ -26,7 +26,7 @@ export interface EngineDenial {
  * so a user created on one member exists on all and survives restarts. The user "default" is stored only
  * after it was changed.
  */
-export class Users {
+export class Users implements AclState {
   /** Incremented whenever users may have changed, so that the server knows when to reload them. */
   changes = 0;
   /** The number of those changes that log entries have made, as opposed to reloads. Local to this member. */
@@ -43,9 +43,11 @@ export class Users {
   readonly #tables: Tables;
   readonly #rows: Rows;
   readonly leasedKeys: LeasedKeys;
+  readonly settings: AclState["settings"];
   readonly sessionOwners: SessionOwners;
 
-  constructor(store: Tables) {
+  constructor(store: Tables, settings: AclState["settings"]) {
+    this.settings = settings;
     this.#tables = store;
     this.#rows = new Rows(store);
     this.leasedKeys = new LeasedKeys(store);
@@ -68,7 +70,7 @@ export class Users {
     const ready = this.#compiled.get(name);
     if (ready !== undefined) return ready;
     const rules = this.find(name) ?? (name === defaultUser ? defaultRules : undefined);
-    const user = userOf(name, rules ?? "", this.leasedKeys, version);
+    const user = userOf(name, rules ?? "", this, version);
     if (rules !== undefined) this.#compiled.set(name, user);
     return user;
   }

@@ -8,6 +8,7 @@ const slotKeys = {
   ...query,
   route: "read",
   reaches: "nothing",
+  usesDatabases: "selected",
   needsCluster: true,
   complexity: "O(N) where N is the number of keys in the shard",
 } as const;

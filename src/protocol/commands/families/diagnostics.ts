@@ -73,6 +73,7 @@ export const diagnosticDefinitions: readonly CommandDefinition[] = family("serve
       {
         name: "get",
         arity: -2,
+        usesDatabases: "all",
         flags: ["admin", "loading", "stale"],
         sharding: { request: "all_nodes" },
         summary: "Returns the latest entries of the slow log",
@@ -108,6 +109,7 @@ export const diagnosticDefinitions: readonly CommandDefinition[] = family("serve
       {
         name: "get",
         arity: 4,
+        usesDatabases: "all",
         flags: ["admin", "loading", "stale"],
         summary: "Returns the latest entries of a command log",
         complexity: "O(N) where N is the number of entries returned",
@@ -201,6 +203,7 @@ export const diagnosticDefinitions: readonly CommandDefinition[] = family("serve
   {
     name: "monitor",
     arity: 1,
+    usesDatabases: "all",
     flags: ["admin", "noscript", "loading", "stale"],
     since: "1.0.0",
     changesConnection: true,
@@ -222,6 +225,7 @@ export const diagnosticDefinitions: readonly CommandDefinition[] = family("serve
         ...debugging,
         name: "digest",
         arity: 2,
+        usesDatabases: "all",
         summary: "Computes a digest of all keys, the same as Redis does",
         complexity: "O(N) where N is the number of elements of all keys",
       },
@@ -229,6 +233,7 @@ export const diagnosticDefinitions: readonly CommandDefinition[] = family("serve
         ...debugging,
         name: "digest-value",
         arity: -2,
+        usesDatabases: "selected",
         summary: "Computes the digests of values, the same as Redis does",
         complexity: "O(N) where N is the number of elements of these keys",
         syntax: "[key-name [key-name ...]]",
@@ -260,6 +265,7 @@ export const diagnosticDefinitions: readonly CommandDefinition[] = family("serve
         ...debugging,
         name: "object",
         arity: 3,
+        usesDatabases: "selected",
         summary: "Describes the value of a key",
         complexity: "O(N) where N is the number of elements of the key",
         syntax: "key-name",

@@ -17,6 +17,7 @@ export const serverDefinitions: readonly CommandDefinition[] = family("server", 
   {
     name: "swapdb",
     arity: 3,
+    usesDatabases: "none",
     flags: ["write", "fast"],
     cost: "request",
     growth: "unknown",

@@ -147,7 +147,12 @@ function canWrapPublish({ fastPath: { restrictedUser } }: Connection, transactio
   if (transaction.bytes > limits.orderedTransactionBytesMax) return false;
   if (restrictedUser === undefined) return true;
   const args = encodeCall(publishScript);
-  return denialOf(restrictedUser, commandOf(args), args) === undefined;
+  let isAllowed = true;
+  forEachCommand(transaction, ({ publishes }, _, db) => {
+    if (publishes === "channel")
+      isAllowed &&= denialOf(restrictedUser, commandOf(args), args, db) === undefined;
+  });
+  return isAllowed;
 }
 
 /** Returns the first queued command that would act on the link or its member instead of the client's, if any. */

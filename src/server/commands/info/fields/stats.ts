@@ -91,6 +91,7 @@ export function statsFields(server: ServerContext): Field[] {
     ["acl_access_denied_cmd", stats.denials.command],
     ["acl_access_denied_key", stats.denials.key],
     ["acl_access_denied_channel", stats.denials.channel],
+    ["acl_access_denied_db", stats.denials.database],
     ["eventloop_delay_max_ms", loop.delayMsMax.toFixed(2)],
   ];
 }
