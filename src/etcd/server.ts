@@ -109,8 +109,8 @@ export class EtcdServer implements CallHost {
     this.deadlines = new CallDeadlines(server.clock);
     this.#guard = new PortGuard(server);
     this.#gate = new StartupGate(server, () => this.#poll());
-    const { replica, admission, evictor, clientMemory, parts, settings } = server;
-    this.#store = { replica, admission, evictor, clientMemory, parts, settings, gate: this.#gate };
+    const { replica, admission, evictor, clientMemory, parts, settings, stats } = server;
+    this.#store = { replica, admission, evictor, clientMemory, parts, settings, stats, gate: this.#gate };
     this.#ownClient = new Client(this.#store, this.#outputPool);
     const watches = new DatabaseWatches(server);
     this.#services = new Services({
@@ -200,6 +200,7 @@ export class EtcdServer implements CallHost {
     const { early } = this.#server.access;
     if (early.lacksUsers && !path.startsWith("/grpc.health.")) throw etcdError(early.error);
     const permissions = this.#services.auth.check(client, pass);
+    client.user = pass.user;
     pass.permissions = permissions;
     pass.checkedUsers = this.#server.access.users;
     const method = permissions === undefined ? found : withPermissionCheck(found, permissions);

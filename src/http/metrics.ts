@@ -9,6 +9,7 @@ import { lastSaveMs } from "../server/commands/persistence.ts";
 import type { ServerContext } from "../server/context.ts";
 import { indexTotalsOf } from "../server/stats/index-totals.ts";
 import { keyReads } from "../server/stats/totals.ts";
+import { userLabel } from "../server/stats/user-stats.ts";
 import { endedConnectionsOf } from "./refusals.ts";
 import { isSplitting } from "./shard-observer.ts";
 
@@ -18,6 +19,7 @@ export function metricsOf(server: ServerContext): string {
   aboutProcess(text, server);
   aboutClients(text, server);
   aboutCommands(text, server);
+  aboutUsers(text, server);
   server.stats.etcd?.writeTo(text);
   aboutData(text, server);
   aboutIndexes(text, server);
@@ -148,6 +150,21 @@ function aboutCommands(text: MetricsText, { stats, replica }: ServerContext): vo
     "Write latency, until a quorum has the write on disk and it is acknowledged.",
     [replica.writeTimes],
   );
+}
+
+function aboutUsers(text: MetricsText, { stats }: ServerContext): void {
+  const users = stats.users.all.map(([name, usage]) => ({ user: userLabel(name), usage }));
+  text
+    .counter(
+      "kvorum_user_commands_total",
+      "Commands and etcd requests executed, by user.",
+      ...users.map(({ user, usage }): Sample => [usage.calls, { user }]),
+    )
+    .counter(
+      "kvorum_user_cpu_seconds_total",
+      "Their execution time on this node, by user. Small, fast commands are sampled.",
+      ...users.map(({ user, usage }): Sample => [usage.spentMs / 1000, { user }]),
+    );
 }
 
 function aboutData(text: MetricsText, server: ServerContext): void {

@@ -21,7 +21,7 @@ export interface Requirement {
  * events of the command that it wraps. All methods do nothing by default.
  */
 export class CommandObserver {
-  onStart(_command: Command, _args: Arguments): void {}
+  onStart(_command: Command, _args: Arguments, _db: number): void {}
 
   /** The command's reply has been written, unless it has blocked. */
   onEnd(_command: Command, _args: Arguments): void {}
@@ -47,6 +47,9 @@ export class CommandObserver {
 
   /** A script has executed a command. `error` is the command's reply if it failed. */
   onScriptCommand(_command: Command, _args: Arguments, _db: number, _error: string | undefined): void {}
+
+  /** The command that a script has executed has found this many keys, and missed that many. */
+  onScriptReads(_db: number, _hits: number, _misses: number): void {}
 
   /** A script's command was rejected. `command` is undefined if it is unknown. */
   onScriptRejection(_command: Command | undefined, _error: string): void {}

@@ -173,6 +173,8 @@ export interface ServerContext {
 
   /** Returns the total memory use in bytes: process baseline, store and client buffers. */
   usedBytes(): number;
+  /** Brings `stats.keyReads` up to date. */
+  collectKeyReads(): void;
   /**
    * Accepts a client like the Redis port does. Other front ends use this to get the same permissions and
    * limits for their clients.

@@ -51,7 +51,7 @@ export function answerExistingIndex(client: ClientContext & HeldClient, args: Ar
     return false;
   }
   state.lastCommand = createIndex.fullName;
-  out.observer?.onStart(createIndex, args);
+  out.observer?.onStart(createIndex, args, 0);
   out.error(confirmation.error || indexExists);
   out.observer?.onEnd(createIndex, args);
   return true;

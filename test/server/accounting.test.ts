@@ -22,6 +22,7 @@ async function watched(makeReplica: MakeReplica = local): Promise<Conversation> 
   await conversation.open(1);
   // A command's first calls are all timed. These tests are about commands that are already frequent.
   conversation.server.stats.calls.fill(earlierCalls);
+  conversation.server.stats.users.of("default").calls = earlierCalls;
   return conversation;
 }
 

@@ -16,8 +16,8 @@ export type Lines = readonly string[];
  * Sends all commands in one write, followed by QUIT. Resolves with everything received until the server
  * closes the connection, decoded as latin1.
  */
-export async function converse(port: number, lines: Lines): Promise<string> {
-  const socket = connect(port, "127.0.0.1");
+export async function converse(port: number, lines: Lines, host: string = "127.0.0.1"): Promise<string> {
+  const socket = connect(port, host);
   const chunks: Buffer[] = [];
   socket.on("data", (chunk: Buffer) => chunks.push(chunk));
   socket.write(Buffer.concat([...lines, "quit"].map((line) => encodeRequest(wordsOf(line)))));

@@ -285,6 +285,16 @@ export const clientLimits = {
   errorCodeBytesMax: 32,
   /** Number of samples that LATENCY HISTORY keeps per event, as in Redis. */
   latencySamples: 160,
+  /** Maximum COUNT of HOTKEYS START, as in Redis. */
+  hotKeysShownMax: 64,
+  /**
+   * Number of keys that HOTKEYS counts for each metric, and the length at which it truncates their names. It finds every
+   * key with a thousandth of the total, in about 5 MiB at most.
+   */
+  hotKeyCounters: 2_048,
+  hotKeyBytesMax: 1_024,
+  /** Maximum number of users with their own statistics, each of which has two Prometheus series. The others share one entry. */
+  userStatsMax: 256,
   /**
    * If a client's scripts or transactions repeatedly exceed `busy-reply-threshold`, its next long one is
    * delayed by this multiple of the threshold. The factor doubles with each delay up to the maximum, at which

@@ -451,7 +451,7 @@ export class Executor implements NestedExecutor {
     assert(handler !== undefined, "only engine commands reach the executor");
     this.#prepare(command, args, db, out);
     this.state.shard.usage.observe(command, args, db);
-    out.observer?.onStart(command, args);
+    out.observer?.onStart(command, args, db);
     handler(x);
     if (this.#context.metOverdue) {
       // The read found an expired key and will be retried (see `read`), so cancel the remaining slices.

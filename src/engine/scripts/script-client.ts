@@ -120,13 +120,14 @@ export class ScriptClient {
       this.#noteFailure(error);
       return this.#counted(this.#refuse(error, values));
     }
-    const { errors } = out;
+    const { errors, hits, misses } = out;
     if (this.#sharesMemory) this.#executeSharingMemory(command!);
     else this.#execute(command!);
     if (out.overflowed)
       throw new OutOfMemory(`${Math.floor(out.limitBytes / 2 ** 20)} MiB of memory for one reply`);
     const failure = out.errors === errors ? undefined : out.buffer.toString("latin1", 1, out.length - 2);
     this.callerOut.observer?.onScriptCommand(command!, this.args, this.db, failure);
+    this.callerOut.observer?.onScriptReads(this.db, out.hits - hits, out.misses - misses);
     if (failure !== undefined) this.#noteFailure(failure);
     spendReduced(out.length >>> 2, out.length);
     // The encoded reply and its Lua value exist at the same time.

@@ -61,6 +61,10 @@ export class Client {
   verifiedToken = "";
   /** The user table against which the cached token was verified. */
   verifiedUsers: unknown;
+  /** The owner of the cached token. */
+  verifiedUser = "";
+  /** The user of the latest call, who is charged for `request`. */
+  user: string | undefined = undefined;
   /** Bytes of partially received requests. */
   partBytes = 0;
   /** The number of gRPC calls that have not ended. */
@@ -112,6 +116,7 @@ export class Client {
     const bytes = drafts.take();
     return new Promise((resolve, reject) => {
       const receiver: ReplyReceiver = {
+        pass: { user: this.user },
         replied: (revision, reply, from, to) =>
           resolve({ revision, response: decode(responseName, reply, from, to) as ResponseOf<W> }),
         refused: (error: EtcdError) => reject(error),

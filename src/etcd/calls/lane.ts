@@ -13,12 +13,16 @@ import { ADMIT } from "../../server/admission.ts";
 import type { ServerContext } from "../../server/context.ts";
 import type { StartupGate } from "../../server/startup-gate.ts";
 import type { ConnectionMemory } from "./connection-memory.ts";
+import type { CallCredentials } from "./credentials.ts";
+import { RequestMeter } from "./request-meter.ts";
 import { type EtcdError, etcdError, stopped, tooManyRequests } from "./status.ts";
 
 /** Receives the reply to a request. Its methods must not submit another request synchronously. */
 export interface ReplyReceiver {
   /** Whether the client has canceled the call. If so, a request that is still queued is dropped. */
   readonly isOver?: boolean;
+  /** Names the user who is charged for the request. The node's own requests have none. */
+  readonly pass?: Pick<CallCredentials, "user">;
   /**
    * Receives an etcd response without its header in bytes[from, to), as of `revision`. The bytes are valid
    * only until this returns.
@@ -48,7 +52,7 @@ class LaneWriter extends ReplyWriter {
 /** The parts of the node that handle requests. */
 export type Store = Pick<
   ServerContext,
-  "replica" | "admission" | "evictor" | "clientMemory" | "parts" | "settings"
+  "replica" | "admission" | "evictor" | "clientMemory" | "parts" | "settings" | "stats"
 > & {
   readonly gate: Pick<StartupGate, "isOpen" | "hold">;
 };
@@ -76,6 +80,7 @@ export class RequestLane implements Origin {
   isGone = false;
   readonly #store: Store;
   readonly #memory: ConnectionMemory;
+  readonly #meter: RequestMeter;
   readonly request: Request;
   readonly #inFlight = new Fifo<ReplyReceiver>();
   readonly #held = new Fifo<QueuedRequest>();
@@ -87,6 +92,8 @@ export class RequestLane implements Origin {
     this.#store = store;
     this.#memory = memory;
     this.out = new LaneWriter(pool);
+    this.#meter = new RequestMeter(store);
+    this.out.observer = this.#meter;
     this.request = {
       command: undefined as unknown as Command,
       args: undefined as unknown as Arguments,
@@ -199,6 +206,7 @@ export class RequestLane implements Origin {
   #deliver(receiver: ReplyReceiver): void {
     const { buffer, length, overflowed } = this.out;
     const bytes = length + this.out.lentBytes;
+    this.#meter.answered(receiver.pass?.user, bytes);
     const isRefused = this.#isReadAborted || (bytes > smallResponseBytes && this.abortsRead());
     this.#isReadAborted = false;
     if (!isRefused && bytes > smallResponseBytes) this.#memory.responded(bytes);

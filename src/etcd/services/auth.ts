@@ -92,8 +92,10 @@ export class Auth {
    * Returns the permissions of the call's user; undefined means unrestricted. Throws EtcdError if the client
    * must authenticate first.
    */
-  check(client: Client, { path, token }: CallCredentials): KeyPermissions | undefined {
+  check(client: Client, pass: CallCredentials): KeyPermissions | undefined {
+    const { path, token } = pass;
     if (!this.#needsUser(client)) {
+      pass.user = defaultUser;
       client.isUnauthenticated = false;
       return undefined;
     }
@@ -103,7 +105,10 @@ export class Auth {
     // The cached token is valid only for the same `requirepass` and user table, so it is verified again after
     // either changes.
     const cacheKey = `${token} ${settings.requirepass}`;
-    if (client.verifiedToken === cacheKey && client.verifiedUsers === users) return undefined;
+    if (client.verifiedToken === cacheKey && client.verifiedUsers === users) {
+      pass.user = client.verifiedUser;
+      return undefined;
+    }
     const user =
       token === "" || !this.#isEnabled
         ? this.#certified(client)
@@ -115,7 +120,9 @@ export class Auth {
       throw token === "" ? noName : wrongToken;
     }
     client.isUnauthenticated = false;
+    pass.user = user.name;
     if (!user.isRoot) return this.#roles.permissionsOf(user);
+    client.verifiedUser = user.name;
     client.verifiedToken = cacheKey;
     client.verifiedUsers = users;
     return undefined;

@@ -42,6 +42,7 @@ function addressOf({ stream }: Client): string {
 
 /** A keep-alive stream. Each request contains a lease ID, and each response the lease's new TTL. */
 class KeepAlives implements RequestStream {
+  readonly pass: Call["pass"];
   readonly #call: Call;
   readonly #answers: ResponseEncoder;
   readonly #holders: LeaseHolders;
@@ -49,6 +50,7 @@ class KeepAlives implements RequestStream {
   #hasEnded = false;
 
   constructor(call: Call, answers: ResponseEncoder, holders: LeaseHolders) {
+    this.pass = call.pass;
     this.#call = call;
     this.#answers = answers;
     this.#holders = holders;

@@ -114,13 +114,14 @@ interface Actions {
   "record-keyspace-events": AtMember<Empty, Empty>;
   "record-changed-keys": AtMember<Empty, Empty>;
 
-  // CLIENT and OBJECT IDLETIME, with or without shards
+  // CLIENT, HOTKEYS and OBJECT IDLETIME, with or without shards
   listClients: AtMember<
     Recipient & { filter: ClientFilter; fromId: number },
     { lines: string; nextId?: number }
   >;
   killClients: AtMember<Recipient & { filter: ClientFilter }, { killed: number }>;
   unblockClient: AtMember<Recipient & Unblock, { outcome?: boolean | string }>;
+  hotKeys: AtMember<Recipient & { words: readonly string[]; protocol: number }, { reply: string }>;
   "last-read": AtMember<
     { keys: readonly KeyId[] },
     { readTimes?: readonly (number | null | undefined)[]; restartedMs?: number }

@@ -7,11 +7,10 @@ const vectorSetCommands: readonly string[] = words(
 /** The commands and subcommands of Redis 6 to 8 and of Valkey that kvorum does not have. */
 const absentCommands: ReadonlySet<string> = new Set([
   ...words(`asking failover stralgo
-    sentinel host: post clusterscan trimslots sflush hotkeys client|import-source
+    sentinel host: post clusterscan trimslots sflush client|import-source
     arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget armset arnext arop
     arring arscan arseek arset`),
   ...vectorSetCommands,
-  ...words("get help reset start stop").map((name) => `hotkeys|${name}`),
   ...words("load loadex unload").map((name) => `module|${name}`),
   ...words(`addslots addslotsrange bumpepoch cancelslotmigrations count-failure-reports countkeysinslot delslots
     delslotsrange failover flushslot flushslots forget getkeysinslot getslotmigrations links meet migrateslots

@@ -57,9 +57,11 @@ test("a mistake in a command's syntax is detected", () => {
 });
 
 test("the syntax of every command agrees with its arity", () => {
-  // QUIT accepts any arguments, as in Redis, and documents none.
+  // As in Redis, QUIT accepts any arguments and documents none, and HOTKEYS START has its own error for too few.
   const wrong = commands
-    .filter((command) => command.children.length === 0 && command.name !== "quit")
+    .filter(
+      (command) => command.children.length === 0 && !["quit", "hotkeys|start"].includes(command.fullName),
+    )
     .filter(({ fullName, syntax, arity }) => arityOf(fullName, parseSyntax(syntax)) !== arity);
   assert.deepEqual(
     wrong.map((command) => command.fullName),

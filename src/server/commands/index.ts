@@ -19,6 +19,7 @@ import { writeHelp } from "./help.ts";
 import { aboutHandlers } from "./info/about.ts";
 import { commandHandlers } from "./info/command.ts";
 import { commandLogHandlers } from "./info/command-log.ts";
+import { hotKeyHandlers } from "./info/hot-keys.ts";
 import { infoHandlers } from "./info/info.ts";
 import { latencyHandlers } from "./info/latency.ts";
 import { memoryHandlers } from "./info/memory.ts";
@@ -71,6 +72,7 @@ export const localHandlers: LocalHandlers = {
   ...scriptHandlers,
   ...commandLogHandlers,
   ...latencyHandlers,
+  ...hotKeyHandlers,
   ...memoryHandlers,
   ...debugHandlers,
   ...nodeHandlers,

@@ -13,6 +13,7 @@ import type { Monitors } from "../monitors.ts";
 import type { Server } from "../server.ts";
 import { reachesThreshold } from "../stats/command-log.ts";
 import type { Stats } from "../stats/stats.ts";
+import type { UserUsage } from "../stats/user-stats.ts";
 import type { ClientState } from "./client-state.ts";
 import type { Connection } from "./connection.ts";
 import type { ClientReplies } from "./replies.ts";
@@ -59,6 +60,13 @@ export class ClientObserver extends CommandObserver {
   #script: Command | undefined;
   /** The value of `#writtenBytes` when the running command began. */
   #writtenBefore = 0;
+  /** The database of the last command, and the counts of `#out` that `Stats.keyReads` already includes. */
+  #db = 0;
+  #collectedHits = 0;
+  #collectedMisses = 0;
+  /** The cached result of `#user`, and its name. */
+  #userName: string | undefined = undefined;
+  #usage: UserUsage | undefined = undefined;
   #transactionStartMs = 0;
   /** The offset in the reply buffer at which the reply to the running transaction starts. */
   #transactionAt = 0;
@@ -89,6 +97,23 @@ export class ClientObserver extends CommandObserver {
     return this.#depth > 0 || this.isInTransaction || this.#isIncomplete;
   }
 
+  get #user(): UserUsage {
+    const { user } = this.#connection.state;
+    if (user !== this.#userName) {
+      this.#userName = user;
+      this.#usage = this.#stats.users.of(user);
+    }
+    return this.#usage!;
+  }
+
+  /** Adds the client's latest hits and misses to their database. Doing that for each command would slow down GET. */
+  collectKeyReads(): void {
+    const { hits, misses } = this.#out;
+    this.#stats.noteKeyReads(this.#db, hits - this.#collectedHits, misses - this.#collectedMisses);
+    this.#collectedHits = hits;
+    this.#collectedMisses = misses;
+  }
+
   onError(text: string): void {
     this.#stats.noteError(text);
   }
@@ -108,7 +133,11 @@ export class ClientObserver extends CommandObserver {
     return command.prefix === "session" && this.#connection.link?.isOwnPrefix(args) === true;
   }
 
-  override onStart(command: Command, args: Arguments): void {
+  override onStart(command: Command, args: Arguments, db: number): void {
+    if (db !== this.#db) {
+      this.collectKeyReads();
+      this.#db = db;
+    }
     if (this.hasUnclaimedReply) this.rejectSurplusReply();
     this.#out.isHolding = true;
     if (this.#isLinkPrefix(command, args)) return;
@@ -146,13 +175,14 @@ export class ClientObserver extends CommandObserver {
 
   #record(command: Command, args: Arguments): void {
     this.#count(command);
-    this.#logIfLarge(command, args, this.#writtenBytes() - this.#writtenBefore);
+    const replyBytes = this.#writtenBytes() - this.#writtenBefore;
+    this.#logIfLarge(command, args, replyBytes);
     this.#script = undefined;
     if (this.#monitors.isActive) this.#show(command, args);
     if (this.#isBlocking) this.#recordWhenUnblocked(command, args);
     else if (this.#timing > 0) {
       const spentMs = this.#server.clock.monotonicMs() - this.#startMs;
-      this.#recordDuration(command, args, spentMs, this.#timing);
+      this.#recordCost(command, args, spentMs, replyBytes, this.#timing);
     }
   }
 
@@ -166,12 +196,14 @@ export class ClientObserver extends CommandObserver {
     this.#isBlocking = false;
     const { errors } = this.#out;
     const timing = this.#timing;
+    const writtenBefore = this.#writtenBytes();
     const savedArgs = timing > 0 ? (this.#blockedArgs ?? args.copyToKeep()) : undefined;
     this.#blockedArgs = undefined;
     const spentMs = timing > 0 ? this.#server.clock.monotonicMs() - this.#startMs : 0;
     this.#onAnswered = () => {
       if (this.#out.errors !== errors) this.#stats.failed[command.id]!++;
-      if (savedArgs !== undefined) this.#recordDuration(command, savedArgs, spentMs, timing);
+      if (savedArgs !== undefined)
+        this.#recordCost(command, savedArgs, spentMs, this.#writtenBytes() - writtenBefore, timing);
     };
   }
 
@@ -219,6 +251,7 @@ export class ClientObserver extends CommandObserver {
 
   override onScriptCommand(command: Command, args: Arguments, db: number, error: string | undefined): void {
     this.#stats.calls[command.id]!++;
+    this.#user.calls++;
     if (error !== undefined) {
       this.#stats.failed[command.id]!++;
       this.#stats.noteError(error);
@@ -227,6 +260,10 @@ export class ClientObserver extends CommandObserver {
     if (tracker?.isOn) this.#trackKeys(tracker, command, args);
     if (this.#monitors.isActive)
       this.#monitors.show(command, args, { db, remoteAddress: "lua" }, this.#server.clock.wallMs());
+  }
+
+  override onScriptReads(db: number, hits: number, misses: number): void {
+    this.#stats.noteKeyReads(db, hits, misses);
   }
 
   override explain(requirement: Requirement): string {
@@ -257,7 +294,7 @@ export class ClientObserver extends CommandObserver {
       if (isDone) {
         this.#count(command);
         this.#logIfLarge(command, savedArgs, replyBytes);
-        this.#recordDuration(command, savedArgs, spentMs);
+        this.#recordCost(command, savedArgs, spentMs, replyBytes, 1);
         this.#show(command, savedArgs);
         this.#isIncomplete = false;
         this.#completeReply();
@@ -316,6 +353,7 @@ export class ClientObserver extends CommandObserver {
   override onTransactionEnd(item: Arguments): void {
     this.isInTransaction = false;
     this.#stats.calls[execCommand.id]!++;
+    this.#user.calls++;
     this.#recordDuration(execCommand, item, this.#server.clock.monotonicMs() - this.#transactionStartMs);
     this.#show(execCommand, execAlone);
     const { execReply } = this.#connection.late;
@@ -341,6 +379,7 @@ export class ClientObserver extends CommandObserver {
 
   #count({ id }: Command): void {
     this.#stats.calls[id]!++;
+    this.#user.calls++;
     if (this.#out.errors !== this.#errorsBefore) this.#stats.failed[id]!++;
   }
 
@@ -360,12 +399,21 @@ export class ClientObserver extends CommandObserver {
   /**
    * Decides whether to time a command. Returns the sampling weight (how many commands the measurement
    * represents), or 0 to skip timing. Reading the clock is a noticeable cost for small, fast commands, so
-   * these are sampled unless the slow log or LATENCY needs each of them.
+   * these are sampled unless the slow log, LATENCY or HOTKEYS needs each of them.
    */
   #timingOf(command: Command, args: Arguments): number {
     if (!isQuick(command) || this.#server.settings.timesFastCommands) return 1;
     if (args.count > limits.quickArgumentsMax || args.to - args.from > limits.quickBytesMax) return 1;
-    return this.#stats.sampleWeight(command);
+    const { hotKeys, calls } = this.#stats;
+    return hotKeys?.isActive ? 1 : this.#user.sampleWeight(command, calls[command.id]!);
+  }
+
+  /** Like `#recordDuration`, and also charges the user and the keys. EXEC is not charged, because its commands are. */
+  #recordCost(command: Command, args: Arguments, spentMs: number, replyBytes: number, times: number): void {
+    this.#recordDuration(command, args, spentMs, times);
+    this.#user.spentMs += spentMs * times;
+    const { hotKeys } = this.#stats;
+    if (hotKeys?.isActive) hotKeys.addCommand(command, args, spentMs, replyBytes);
   }
 
   /**

@@ -48,7 +48,7 @@ export class LocalCommands {
     }
     const before = out.length;
     this.isWithinExec = true;
-    out.observer.onStart(command, args);
+    out.observer.onStart(command, args, this.#connection.state.db);
     this.#execute(command, args);
     out.observer.onEnd(command, args);
     this.isWithinExec = false;
@@ -66,7 +66,7 @@ export class LocalCommands {
     if (isEarly && !(this.isPrompt(command) && this.mayReplyEarly)) return false;
     const before = out.length;
     connection.state.beginLocalCommand(command.fullName, args.count);
-    out.observer.onStart(command, args);
+    out.observer.onStart(command, args, connection.state.db);
     this.#execute(command, args);
     if (isEarly || !connection.isWaiting) out.observer.onEnd(command, args);
     else out.observer.onDefer(command, args);

@@ -5,6 +5,7 @@ import type { Command } from "../../protocol/commands/definition.ts";
 import { redact } from "../../settings/secret-arguments.ts";
 import type { Settings } from "../../settings/settings.ts";
 import type { ClientState } from "../connection/client-state.ts";
+import { shownBytes } from "./shown-bytes.ts";
 
 /** The logs that COMMANDLOG shows, by type. SLOWLOG shows `slow`. */
 export type CommandLogs = Readonly<Record<"slow" | "large-request" | "large-reply", CommandLog>>;
@@ -84,17 +85,11 @@ export class CommandLog {
 function shownArguments(args: Arguments): string[] {
   const { count } = args;
   const shownCount = count > limits.slowlogArguments ? limits.slowlogArguments - 1 : count;
-  const words = redact(Array.from({ length: shownCount }, (_, i) => shownArgument(args, i)));
+  const shown = (i: number): string =>
+    shownBytes(args.bytes.subarray(args.start[i], args.end[i]), limits.slowlogArgumentBytes);
+  const words = redact(Array.from({ length: shownCount }, (_, i) => shown(i)));
   if (shownCount < count) words.push(`... (${count - shownCount} more arguments)`);
   return words;
-}
-
-function shownArgument(args: Arguments, index: number): string {
-  const start = args.start[index]!;
-  const more = args.lengthOf(index) - limits.slowlogArgumentBytes;
-  if (more <= 0) return args.text(index);
-  const head = args.bytes.toString("latin1", start, start + limits.slowlogArgumentBytes);
-  return `${head}... (${more} more bytes)`;
 }
 
 type LoggedTotals = Readonly<Record<"count" | "sum" | "max", number>>;

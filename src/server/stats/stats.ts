@@ -5,6 +5,14 @@ import type { Command } from "../../protocol/commands/definition.ts";
 import { commands } from "../../protocol/commands/table.ts";
 import type { Store } from "../../replica/contract.ts";
 import type { EtcdStats } from "./etcd-stats.ts";
+import type { HotKeys } from "./hot-keys.ts";
+import { UserStats } from "./user-stats.ts";
+
+/** The number of key lookups that found a key (hits) and that did not (misses). */
+export interface KeyReads {
+  hits: number;
+  misses: number;
+}
 
 /** The counters that INFO shows and CONFIG RESETSTAT resets. */
 export class Stats {
@@ -52,9 +60,11 @@ export class Stats {
   expiredKeysBefore = 0;
   expiredFieldsBefore = 0;
   evictedKeysBefore = 0;
-  /** Keyspace hits (and, below, misses) of clients that have since disconnected. */
-  hitsBefore = 0;
-  missesBefore = 0;
+  /** Key lookups by database. `ServerContext.collectKeyReads` adds the latest ones of the connected clients. */
+  readonly keyReads: Map<number, KeyReads> = new Map();
+  readonly users: UserStats = new UserStats();
+  /** Undefined before HOTKEYS START and after HOTKEYS RESET. CONFIG RESETSTAT keeps it. */
+  hotKeys: HotKeys | undefined = undefined;
   /** Number of executions, by command ID. */
   readonly calls: Float64Array = new Float64Array(commands.length);
   /** Total execution time by command ID. For small, fast commands, it is estimated from samples. */
@@ -63,8 +73,6 @@ export class Stats {
   readMs = 0;
   /** Number of executions that `spentMs` covers, by command ID. Commands in scripts are not timed. */
   readonly timedCalls: Float64Array = new Float64Array(commands.length);
-  /** Number of executions since the last sample, by command ID. */
-  readonly #untimedCalls = new Int32Array(commands.length);
   /** The distribution of execution times by command ID, recorded while `latency-tracking` is on. */
   readonly durations: (Histogram | undefined)[] = [];
   /** Number of executions that returned an error, by command ID. */
@@ -125,16 +133,14 @@ export class Stats {
     this.errors.set(code, (this.errors.get(code) ?? 0) + 1);
   }
 
-  /**
-   * Decides whether to time an execution of a small, fast command. Returns the number of executions that the
-   * sample represents, or 0 to skip it. The first executions are all timed; then the interval between samples
-   * grows with the number of calls, so that rare commands have statistics and frequent ones cost little.
-   */
-  sampleWeight({ id }: Command): number {
-    const weight = this.#untimedCalls[id]! + 1;
-    const isSampled = weight >= sampleIntervalMax || weight * samplesMin > this.calls[id]!;
-    this.#untimedCalls[id] = isSampled ? 0 : weight;
-    return isSampled ? weight : 0;
+  noteKeyReads(db: number, hits: number, misses: number): void {
+    if (hits === 0 && misses === 0) return;
+    const reads = this.keyReads.get(db);
+    if (reads === undefined) this.keyReads.set(db, { hits, misses });
+    else {
+      reads.hits += hits;
+      reads.misses += misses;
+    }
   }
 
   /** Records `times` executions of a command that took `ms` each. */
@@ -190,12 +196,11 @@ export class Stats {
     this.expiredKeysBefore = expiredKeys;
     this.expiredFieldsBefore = expiredFields;
     this.evictedKeysBefore = evictedKeys;
-    this.hitsBefore = 0;
-    this.missesBefore = 0;
+    this.keyReads.clear();
+    this.users.reset();
     this.calls.fill(0);
     this.spentMs.fill(0);
     this.timedCalls.fill(0);
-    this.#untimedCalls.fill(0);
     this.durations.length = 0;
     this.failed.fill(0);
     this.rejected.fill(0);
@@ -205,14 +210,6 @@ export class Stats {
     this.sentRate.reset();
   }
 }
-
-/** Number of executions of a command that are all timed before sampling starts. */
-const samplesMin = 32;
-/**
- * The longest interval between samples, in executions. It is prime, so that each element of a short repeating
- * sequence gets sampled.
- */
-const sampleIntervalMax = 251;
 
 /** The rate of a counter, averaged over the last samples, as in Redis. */
 export class Rate {

@@ -1,30 +1,26 @@
 import type { ServerContext } from "../context.ts";
 import { noTotals } from "./command-log.ts";
+import type { KeyReads } from "./stats.ts";
 
-/** Returns the number of key lookups by clients that found a key (hits) and that did not (misses). */
-export function keyReads({ stats, clients }: ServerContext): {
-  readonly hits: number;
-  readonly misses: number;
-} {
-  let { hitsBefore: hits, missesBefore: misses } = stats;
-  for (const { out } of clients.values()) {
-    hits += out.hits;
-    misses += out.misses;
+/** Returns the key lookups in all databases. */
+export function keyReads(server: ServerContext): KeyReads {
+  server.collectKeyReads();
+  const total = { hits: 0, misses: 0 };
+  for (const { hits, misses } of server.stats.keyReads.values()) {
+    total.hits += hits;
+    total.misses += misses;
   }
-  return { hits, misses };
+  return total;
 }
 
 /** Resets the counters of the server, the replica and each client. */
 export function resetCounters(server: ServerContext): void {
-  const { stats, clients, replica, commandLogs } = server;
+  const { stats, replica, commandLogs } = server;
+  server.collectKeyReads();
   stats.totalsBefore = runningTotals(server);
   commandLogs.slow.totals = noTotals;
   stats.reset(replica.store);
   replica.readLease?.resetCounters();
-  for (const { out } of clients.values()) {
-    out.hits = 0;
-    out.misses = 0;
-  }
 }
 
 /** Returns the counters of other modules, which CONFIG RESETSTAT cannot reset. */

@@ -7,7 +7,15 @@ const debugging = {
   queuedSince: 4,
 } as const;
 
-/** Diagnostic commands: memory usage, slow commands, latency, MONITOR, and DEBUG for tests. */
+const hotKeys = {
+  arity: 2,
+  flags: ["admin", "noscript"],
+  sharding: { request: "special" },
+  complexity: "O(1)",
+  queuedSince: 13,
+} as const;
+
+/** Diagnostic commands: memory usage, slow commands, latency, hot keys, MONITOR, and DEBUG for tests. */
 export const diagnosticDefinitions: readonly CommandDefinition[] = family("server", [
   {
     ...container,
@@ -198,6 +206,34 @@ export const diagnosticDefinitions: readonly CommandDefinition[] = family("serve
         complexity: "O(1)",
         syntax: "[event [event ...]]",
       },
+    ],
+  },
+  {
+    ...container,
+    name: "hotkeys",
+    since: "8.6.0",
+    summary: "Finds the keys that cost the most CPU time or network traffic",
+    queuedSince: 13,
+    subcommands: [
+      {
+        ...hotKeys,
+        name: "get",
+        usesDatabases: "all",
+        sharding: { request: "special", response: "special" },
+        summary: "Returns the hottest keys since HOTKEYS START",
+        complexity: "O(K) where K is the number of keys returned",
+      },
+      help("HOTKEYS", { since: "8.6.1", queuedSince: 13 }),
+      { ...hotKeys, name: "reset", summary: "Discards the results of tracking that has stopped" },
+      {
+        ...hotKeys,
+        name: "start",
+        arity: -2,
+        summary: "Starts tracking the keys that the clients of this node use",
+        syntax:
+          "<METRICS count [CPU] [NET]> [COUNT k] [DURATION seconds] [SAMPLE ratio] [SLOTS count slot [slot ...]]",
+      },
+      { ...hotKeys, name: "stop", summary: "Stops tracking, and keeps the results" },
     ],
   },
   {

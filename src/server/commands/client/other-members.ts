@@ -48,7 +48,8 @@ export function askOtherMembers<Result>(
   }
 }
 
-async function askInTime<Name extends ClientActionName>(
+/** Executes an action at one member. Rejects if it fails, or does not reply in time. */
+export async function askInTime<Name extends ClientActionName>(
   { shards, clock }: ServerContext,
   { id, peer }: ShardMember,
   action: Name,

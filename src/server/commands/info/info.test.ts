@@ -40,13 +40,18 @@ test("INFO returns its sections in Redis' order, regardless of the requested ord
   await using node = await LiveServer.start();
   using client = await RawClient.connect(node.port);
   const usual =
-    "Server Clients Memory Persistence Stats Replication CPU Modules Errorstats Cluster Keyspace".split(" ");
-  const all = usual.toSpliced(9, 0, "Latencystats").toSpliced(8, 0, "Commandstats");
+    "Server Clients Memory Persistence Stats Replication CPU Hotkeys Modules Errorstats Cluster Keyspace".split(
+      " ",
+    );
+  const all = usual.toSpliced(10, 0, "Latencystats", "Userstats").toSpliced(9, 0, "Commandstats");
   assert.deepEqual(titlesOf(await client.call("info")), usual);
   assert.deepEqual(titlesOf(await client.call("info", "default")), usual);
   assert.deepEqual(titlesOf(await client.call("info", "all")), all);
   assert.deepEqual(titlesOf(await client.call("info", "EVERYTHING", "cpu")), all);
-  assert.deepEqual(titlesOf(await client.call("info", "commandstats", "latencystats", "default")), all);
+  assert.deepEqual(
+    titlesOf(await client.call("info", "commandstats", "latencystats", "userstats", "default")),
+    all,
+  );
   assert.deepEqual(titlesOf(await client.call("info", "memory", "nonsense", "SERVER")), ["Server", "Memory"]);
 });
 

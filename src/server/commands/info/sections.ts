@@ -6,6 +6,7 @@ import { nodeName, redisTopologyOf } from "../../cluster/topology.ts";
 import type { PortRules } from "../../connection/client-state.ts";
 import type { ServerContext } from "../../context.ts";
 import { indexTotalsOf } from "../../stats/index-totals.ts";
+import { userLabel } from "../../stats/user-stats.ts";
 import { clientFields } from "./fields/clients.ts";
 import { type Field, safeName, safeValue } from "./fields/field.ts";
 import { memoryFields } from "./fields/memory.ts";
@@ -33,10 +34,12 @@ export const sections: readonly Section[] = [
   { title: "Stats", isDefault: true, fields: statsFields },
   { title: "Replication", isDefault: true, fields: replicationFields },
   { title: "CPU", isDefault: true, fields: cpuFields },
+  { title: "Hotkeys", isDefault: true, fields: hotKeyFields },
   { title: "Modules", alias: "search", isDefault: true, fields: moduleFields },
   { title: "Commandstats", isDefault: false, fields: commandFields },
   { title: "Errorstats", isDefault: true, fields: errorFields },
   { title: "Latencystats", isDefault: false, fields: latencyFields },
+  { title: "Userstats", isDefault: false, fields: userFields },
   { title: "Cluster", isDefault: true, fields: clusterFields },
   { title: "Keyspace", isDefault: true, fields: keyspaceFields },
 ];
@@ -101,6 +104,14 @@ function cpuFields({ parts }: ServerContext): Field[] {
   return fields;
 }
 
+function hotKeyFields({ stats: { hotKeys } }: ServerContext): Field[] {
+  if (hotKeys === undefined) return [];
+  return [
+    ["hotkeys-tracking-active", Number(hotKeys.isActive)],
+    ["hotkeys-cmd-cpu-time", Math.floor(hotKeys.overheadMs)],
+  ];
+}
+
 function moduleFields({ replica: { store } }: ServerContext): Field[] {
   const fields = modules.map(
     ({ name, version }): Field => [
@@ -156,6 +167,14 @@ function errorFields({ stats }: ServerContext): Field[] {
     counts.set(name, (counts.get(name) ?? 0) + count);
   }
   return [...counts].map(([code, count]) => [`errorstat_${code}`, `count=${count}`]);
+}
+
+/** Returns the Userstats section. A name is a value, because those of different users may look the same in INFO. */
+function userFields({ stats }: ServerContext): Field[] {
+  return stats.users.all.map(([name, { calls, spentMs }], index) => [
+    `user${index}`,
+    `name=${safeValue(userLabel(name))},calls=${calls},usec=${Math.round(spentMs * 1000)}`,
+  ]);
 }
 
 function keyspaceFields({ replica }: ServerContext): Field[] {
