@@ -21,7 +21,7 @@ const unfillable: Readonly<Record<string, string>> = {
     overviewIndexesMax listedLeasesMax listedLeaseKeysMax listedLockKeysMax httpBodyBytesMax httpCommandsMax httpReplyBytesMax
     extendedLeasesMax regexBytesMax regexStatesMax scriptMemoryBytesMax scriptStringLengthMax scriptFrameWordsMax
     scriptStackWordsMax functionMetadataBytesMax http2HeaderBytesMax etcdRequestBytesMax etcdOperationsMax
-    etcdTotalOperationsMax etcdJsonTokensMax unauthenticatedRequestBytesMax watchRevisionBytesMax`,
+    etcdTotalOperationsMax etcdJsonTokensMax unauthenticatedRequestBytesMax watchRevisionBytesMax hotKeyBytesMax`,
   "Bounds one definition or document of a search index, or one query": `
     searchDefinitionBytesMax searchFieldsMax searchPrefixesMax searchDimensionsMax searchQueryBytesMax
     searchConditionsMax searchReturnedMax searchResultsMax searchNameBytesMax searchDocumentBytesMax
@@ -34,7 +34,7 @@ const unfillable: Readonly<Record<string, string>> = {
     sharedBatchMax`,
   "The valid range of a setting, or a reserve": `
     databasesMax evictionSamplesMax programBytesMax etcdRaisedRequestBytesMax etcdRaisedOperationsMax
-    clientsConfiguredMax intendedVotersMax filesKept connectionsKept sparePagesMax`,
+    clientsConfiguredMax intendedVotersMax filesKept connectionsKept sparePagesMax hotKeysShownMax`,
   "Filled by a slow disk, link or member, which the simulator covers": `
     imagePendingBytesMax logUnstableBytesMax inflightMessagesMax inflightBytesMax uncommittedBytesMax peerGreetingsMax
     peerUrgentBytesMax peerBulkBytesMax commitTimesMax linkDialsMax`,
@@ -44,6 +44,7 @@ const unfillable: Readonly<Record<string, string>> = {
     archiveRequestsMax rdbExportsMax migrateIdleConnectionsMax backupsMax shardsMax splitsMax mergeChangedBytesMax
     mergeDeferredKeysMax splitAttemptsMax`,
   "The share of one connection in subscriptionsMax, which has a case": "unauthenticatedSubscriptionBytesMax",
+  "Each entry belongs to one of usersMax users, which has a case": "userStatsMax",
   "Applies only until a starting member has loaded its data": "etcdEarlyBytesMax",
   "Applies in KvClient or a command-line tool": `
     replyLineBytesMax replyBytesMax replyBulkBytesMax clientCacheBytesMax callsWaitingMax callBytesUnsentMax
