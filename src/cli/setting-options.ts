@@ -23,6 +23,7 @@ const mainNames: readonly string[] = [
   "tls-cluster",
   "maxmemory",
   "maxmemory-policy",
+  "maxmemory-databases",
   "backup-dir",
   "backup-log-interval",
   "etcd-listen",

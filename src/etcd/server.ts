@@ -109,8 +109,8 @@ export class EtcdServer implements CallHost {
     this.deadlines = new CallDeadlines(server.clock);
     this.#guard = new PortGuard(server);
     this.#gate = new StartupGate(server, () => this.#poll());
-    const { replica, admission, evictor, clientMemory, parts, settings, stats } = server;
-    this.#store = { replica, admission, evictor, clientMemory, parts, settings, stats, gate: this.#gate };
+    const { replica, admission, memory, clientMemory, parts, settings, stats } = server;
+    this.#store = { replica, admission, memory, clientMemory, parts, settings, stats, gate: this.#gate };
     this.#ownClient = new Client(this.#store, this.#outputPool);
     const watches = new DatabaseWatches(server);
     this.#services = new Services({

@@ -30,6 +30,7 @@ import { LongReads } from "./read/long-reads.ts";
 import { EngineStore } from "./store.ts";
 import { expireBatch, hasDeadline, maintain, sleepMsMax, Ticker, tickMs } from "./tick.ts";
 import { isSeen, WaitingClients } from "./waiting/waiting-clients.ts";
+import { databaseLimitsFor } from "./write/script-limits.ts";
 import { WriteInSlices } from "./write/write-in-slices.ts";
 
 /** Allows a command to block, as the prefix KVORUM WAIT does in a log entry. */
@@ -119,9 +120,14 @@ export class MemoryReplica implements Replica {
     }
     if (!command.isPlain) this.#engine.budget.limitScriptPages(this.#engine.executor.scriptPagesMax);
     if (mayWait(command, args)) return this.#submitWaiting(request);
-    const { executor, indexes } = this.#engine;
+    const { executor, indexes, growthLimit } = this.#engine;
     this.#memory ??= origin.scriptMemory;
-    if (command.isLogged) indexes.noteWrites(args.to - args.from);
+    if (command.isLogged) {
+      indexes.noteWrites(args.to - args.from);
+      const databaseLimits = databaseLimitsFor(this.#engine, request);
+      if (databaseLimits === undefined) growthLimit.databases.isOn = false;
+      else growthLimit.databases.set(databaseLimits);
+    }
     // The engine's time is current, so no read finds a key that still has to be removed.
     const slice = command.isLogged
       ? executeWrite(executor, command, args, db, origin, origin.out)

@@ -1,7 +1,6 @@
 import type { Engine } from "../engine/engine.ts";
 import { Growth } from "../engine/executor/growth.ts";
 import { encodeArguments } from "../engine/executor/transaction.ts";
-import { bytesOfTargets } from "../engine/scripts/added-bytes.ts";
 import { isReadOnlyScript, routedScript } from "../engine/scripts/route.ts";
 import { ShardExport } from "../engine/snapshot/merge/export.ts";
 import { RdbExport } from "../engine/snapshot/rdb/export.ts";
@@ -14,6 +13,7 @@ import type { Eviction } from "../engine/state/eviction/eviction.ts";
 import { ChangeReader } from "../engine/state/history/change-reader.ts";
 import type { Users } from "../engine/state/users/users.ts";
 import type { FormLimits } from "../engine/structures/collections/encodings.ts";
+import { bytesOfTargets } from "../engine/types/added-bytes.ts";
 import { valueTypeOf } from "../engine/types/index.ts";
 import type { Arguments } from "../protocol/arguments.ts";
 import type { Command } from "../protocol/commands/definition.ts";
@@ -25,7 +25,6 @@ import { type BackgroundStats, backgroundStatsOf } from "./stats.ts";
 /** Implements `Store`, the server's access to metrics, history and keys outside of commands. */
 export class EngineStore implements Store {
   readonly eviction: Eviction;
-  readonly growth: Growth;
   readonly indexes: Store["indexes"];
   readonly events: Changes;
   readonly history: ChangeReader;
@@ -46,7 +45,6 @@ export class EngineStore implements Store {
    */
   constructor(engine: Engine, removeExpired: () => void = () => {}) {
     this.eviction = engine.eviction;
-    this.growth = new Growth(engine, engine.executor.table);
     this.indexes = engine.indexes;
     this.events = engine.changes;
     this.history = new ChangeReader(engine);
@@ -63,6 +61,10 @@ export class EngineStore implements Store {
   /** Refreshes `isFull`, which caches whether memory is almost full. */
   tick(): void {
     this.isFull = this.#engine.executor.isAlmostFull;
+  }
+
+  createGrowth(): Growth {
+    return new Growth(this.#engine, this.#engine.executor.table);
   }
 
   revisionOf(db: number, key: Buffer, from?: number, to?: number): number {
@@ -115,6 +117,16 @@ export class EngineStore implements Store {
     return this.#engine.keyspaces.reduce((sum, { usedBytes }) => sum + usedBytes, 0);
   }
 
+  bytesOf(db: number): number {
+    const { keyspaces, leases, indexes } = this.#engine;
+    const keyspace = keyspaces[db];
+    if (keyspace === undefined) return 0;
+    const keyBytes = keyspace.residentBytes - keyspace.gapBytes - keyspace.nodes.looseBytes;
+    return (
+      keyBytes + leases.attachmentBytesIn(db) + (db === 0 ? indexes.residentBytes - indexes.gapBytes : 0)
+    );
+  }
+
   get etcdDatabase(): number {
     return this.#engine.etcdDatabase;
   }
@@ -159,7 +171,7 @@ export class EngineStore implements Store {
   }
 
   get evictedKeys(): number {
-    return this.#engine.evictedKeys;
+    return this.eviction.evictedKeys.reduce((sum, keys) => sum + keys);
   }
 
   finishesWithin(

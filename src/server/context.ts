@@ -34,8 +34,8 @@ import type { LeaseHolders } from "./lease-holders.ts";
 import type { MemoryBudget } from "./memory/budget.ts";
 import type { ClientMemory } from "./memory/client-memory.ts";
 import type { Evictor } from "./memory/evictor.ts";
+import type { MemoryLimits } from "./memory/limits.ts";
 import type { Releaser } from "./memory/releaser.ts";
-import type { Reservations } from "./memory/reservations.ts";
 import type { WatchMemory } from "./memory/watch-memory.ts";
 import type { MissingKeys } from "./missing-keys.ts";
 import type { Monitors } from "./monitors.ts";
@@ -127,9 +127,10 @@ export interface ServerContext {
   readonly etcdDatabase: EtcdDatabase;
   readonly stats: Stats;
   readonly budget: MemoryBudget;
+  readonly memory: MemoryLimits;
+  /** The evictor for maxmemory. */
   readonly evictor: Evictor;
   readonly releaser: Releaser;
-  readonly reservations: Reservations;
   readonly commandLogs: CommandLogs;
   readonly latency: LatencyMonitor;
   readonly loop: LoopWatch;

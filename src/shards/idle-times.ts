@@ -1,4 +1,5 @@
 import { limits } from "../base/limits.ts";
+import type { Keyspace } from "../engine/storage/keys/keyspace.ts";
 import type { KeyId } from "../peers/actions/members.ts";
 import type { ReplyOf } from "../peers/actions/table.ts";
 import { withTimeout } from "../platform/retry.ts";
@@ -59,9 +60,8 @@ export class IdleTimes {
     if (command === execCommand) return transaction && this.#queuedKeys.get(transaction);
     if (command !== objectIdletime || transaction?.isBroken) return undefined;
     const { db } = transaction ?? state;
-    const { eviction } = this.#parts.server.replica.store;
-    const keyspace = eviction.keyspaceOf(db);
-    if (keyspace === undefined || eviction.accesses.kind === "lfu") return undefined;
+    const keyspace = this.#timedKeyspace(db);
+    if (keyspace === undefined) return undefined;
     const key: KeyId = [db, keyspace.store.finder.hash(args.bytes, args.start[2]!, args.end[2]!)];
     if (transaction === undefined) return [key];
     const keys = this.#queuedKeys.get(transaction) ?? [];
@@ -116,13 +116,20 @@ export class IdleTimes {
     return report ?? {};
   }
 
+  /** Returns the keys of a database, unless it does not exist or has an LFU policy, which keeps no access times. */
+  #timedKeyspace(db: number): Keyspace | undefined {
+    const { eviction } = this.#parts.server.replica.store;
+    return eviction.accesses.kindOf(db) === "lfu" ? undefined : eviction.keyspaceOf(db);
+  }
+
   /** Replaces a missing report. None is needed under an LRU policy, where members announce their reads. */
   #assumedReport(id: string, keys: readonly KeyId[]): ReplyOf<"last-read"> {
     const { server, network } = this.#parts;
     const { timeMs, store } = server.replica;
-    if (timeMs === undefined || store.eviction.accesses.kind === "lru") return {};
+    if (timeMs === undefined) return {};
+    const { accesses } = store.eviction;
     const downMs = server.clock.monotonicMs() - (network.lastUpMsOf(id) ?? server.stats.startedMs);
-    return { readTimes: keys.map(() => timeMs - downMs) };
+    return { readTimes: keys.map(([db]) => (accesses.kindOf(db) === "lru" ? null : timeMs - downMs)) };
   }
 
   /** Returns when this member last read each key, and when it restarted and lost all earlier reads, in cluster time. */
@@ -130,9 +137,9 @@ export class IdleTimes {
     const { server, network } = this.#parts;
     const { timeMs, store } = server.replica;
     const { accesses } = store.eviction;
-    if (timeMs === undefined || accesses.kind === "lfu") return {};
+    if (timeMs === undefined) return {};
     const readTimes = keys.map(([db, hash]) => {
-      const keyspace = store.eviction.keyspaceOf(db);
+      const keyspace = this.#timedKeyspace(db);
       const readMs = keyspace && accesses.lastReadMs(keyspace, hash, timeMs);
       return Number.isFinite(readMs) ? readMs : null;
     });
@@ -143,9 +150,9 @@ export class IdleTimes {
   #merge(keys: readonly KeyId[], { readTimes, restartedMs }: ReplyOf<"last-read">): void {
     const { timeMs, store } = this.#parts.server.replica;
     const { accesses } = store.eviction;
-    if (timeMs === undefined || !Array.isArray(readTimes) || accesses.kind === "lfu") return;
+    if (timeMs === undefined || !Array.isArray(readTimes)) return;
     for (const [i, [db, hash]] of keys.entries()) {
-      const keyspace = store.eviction.keyspaceOf(db);
+      const keyspace = this.#timedKeyspace(db);
       if (keyspace !== undefined && typeof readTimes[i] === "number")
         accesses.mergeRead(keyspace, hash, readTimes[i], timeMs);
     }

@@ -194,13 +194,12 @@ test("assess frees nothing, and reclaim frees deleted data only while the store 
 
 test("scripts may use the available memory and their margin", async () => {
   const { server, run } = await start({ containerBytes: 256 * mib, allowsDefaultMaxmemory: true });
-  const { reservations, settings } = server;
+  const { scriptRoom, settings } = server;
   const { storeBytes, looseBytes } = run(["SET", "k", text(0, mib)]);
   const usedBytes = baselineBytes + storeBytes - looseBytes;
   const allowanceWith = (changes: Parameters<typeof settings.update>[0]): readonly number[] => {
     settings.update(changes);
-    reservations.forgetShare();
-    return reservations.allowance();
+    return scriptRoom.allowance();
   };
   const freeBytes = 128 * mib - usedBytes;
   assert.deepEqual(allowanceWith({}), [freeBytes + 0.128 * mib, freeBytes + 16 * mib]);
@@ -213,7 +212,7 @@ test("scripts may use the available memory and their margin", async () => {
 
 test("the allowance for finishing jobs starts at the lowest excess, however far above the limit that is", async () => {
   const { server, run } = await start({ maxmemoryBytes: mib });
-  const allowance = new DrainAllowance(server);
+  const allowance = new DrainAllowance(server.replica, server.budget);
   const admits = (): boolean => allowance.admits({ queued: new BulkList(), growthBytes: mib });
   run(["SET", "first", "v"]);
   assert.ok(admits());

@@ -7,7 +7,6 @@ import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { encodeCall } from "../../src/replica/caller.ts";
 import { LATER, type Origin, type Request } from "../../src/replica/contract.ts";
 import { loading } from "../../src/replica/errors.ts";
-import { updatePressure } from "../../src/server/memory/releaser.ts";
 import { Conversation, local } from "../support/server/conversation.ts";
 
 /** The thresholds around maxmemory, at a server whose measurements the test sets. */
@@ -96,7 +95,7 @@ test("deleted data is released sooner from 90 % of the limit until 50 %, and fas
     eviction[name] = () => ++counts[name] > 0;
   const pressures = [90, 91, 51, 50, 101, 102].map((percent) => {
     usage.excess = (limit * (percent - 100)) / 100;
-    updatePressure(eviction, limit, budget);
+    budget.updatePressure();
     return `${eviction.isTight} ${counts.dropSpares}`;
   });
   assert.deepEqual(pressures, ["false 0", "true 0", "true 0", "false 0", "true 0", "true 1"]);
@@ -135,14 +134,14 @@ test("pending writes may reserve a member's share of the free memory, and a refu
     [3e6, "default", false, 1, undefined],
   ] as const) {
     const { server, replica, send } = await start(excess, kind);
-    const { reservations } = server;
+    const { reservations } = server.memory.total;
     Object.assign(replica, {
       afterPendingWrites: () => true,
       status: { configuration: { members: Array(members) } },
     });
     reservations.tick();
     const waits = [share ?? limit, 1].map((bytes) => {
-      replica.store.growth.add = () => bytes - (kind === "cache" ? 0 : requestGrowth(args));
+      reservations.growth.add = () => bytes - (kind === "cache" ? 0 : requestGrowth(args));
       reservations.add({ command: commandOf(args), args, db: 0 } as Request);
       return reservations.areExhausted(mayDrain);
     });
@@ -168,7 +167,7 @@ test("a write waits for a snapshot only if that keeps the missing memory, and un
     Object.assign(replica, { persistence: { isSaving, save: () => new Promise(() => calls++) } });
     assert.equal(send(pipeline), reply, `${excess} ${isSaving} ${pipeline}`);
     const waits = excess === 0 && isSaving;
-    assert.deepEqual([server.reservations.needsSnapshotMemory(), calls], [waits, Number(waits)]);
+    assert.deepEqual([server.memory.total.reservations.needsSnapshotMemory(), calls], [waits, Number(waits)]);
   }
 });
 
@@ -215,8 +214,11 @@ async function startCache(excess: number, leads: boolean) {
   const { server, clock, replica, eviction } = scene;
   const [commands, origins]: [string[], Origin[]] = [[], []];
   Object.assign(replica, { leads });
-  server.evictor.leaderEvicts = true;
-  eviction.choose = (bytes) => [{ db: 0, keys: [Buffer.from(String(bytes))], ids: [], bytes }];
+  server.memory.leader.evicts = () => true;
+  server.memory.reconfigure();
+  eviction.choose = (bytes) => [
+    { db: 0, isVolatile: false, keys: [Buffer.from(String(bytes))], ids: [], bytes },
+  ];
   replica.submit = ({ args, origin }) => {
     commands.push(args.is(1, "evict") ? `${args.text(2)} ${args.text(3)}` : args.text(1));
     origins.push(origin);

@@ -50,8 +50,7 @@ export function recountStore(state: State): StoreRecount {
       overheadBytes.session + sum(replies.values(), (reply) => overheadBytes.reply + (reply?.length ?? 0)),
   );
   const argumentBytes = sum(state.longArguments.all(), ({ bytes }) => bytes.length);
-  const reportBytes =
-    state.accesses.kind === undefined ? 0 : privateField<Buffer>(state.accesses, "#report").length;
+  const reportBytes = state.accesses.isTracking ? privateField<Buffer>(state.accesses, "#report").length : 0;
   const imageBytes = recountImage(state);
 
   const db = state.etcdDatabase;

@@ -1,14 +1,14 @@
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { keyPositions, keySpecsOf } from "../../protocol/commands/keys.ts";
+import { callWriter } from "../executor/call-writer.ts";
 import type { Execution, Handler } from "../executor/execution.ts";
 import { copiesData, requestGrowth } from "../executor/write-memory.ts";
-import { bytesAdded, bytesOfTargets } from "../scripts/added-bytes.ts";
-import { callWriter } from "../scripts/call-writer.ts";
 import { overCopyLimit } from "../state/scripts/growth-limit.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
 import { countOf, isTree, kindOf, kinds } from "../storage/trees/head.ts";
 import { chunkNodeBytes } from "../structures/strings/string-reader.ts";
+import { bytesAdded, bytesOfTargets } from "../types/added-bytes.ts";
 import { storedBytesAt, treeBytesOf } from "../types/size.ts";
 
 /**

@@ -16,6 +16,7 @@ import { createdOf } from "../storage/memory/record.ts";
 import { rulesAt } from "../version.ts";
 import { applyTransaction } from "./apply-transaction.ts";
 import { Branch } from "./branch.ts";
+import { runWithinDatabaseLimit } from "./database-limits.ts";
 import type { Attempt, EngineCommand } from "./engine-command.ts";
 import type { CommandTable, Execution, NestedExecutor, Slice } from "./execution.ts";
 import { LegacyWriteMemory } from "./legacy-write-memory.ts";
@@ -192,6 +193,7 @@ export class Executor implements NestedExecutor {
     if (budget.limitsMemory) this.#memory.clear();
     x.draws = savedDraws;
     x.workLeft = limits.transactionWorkMax;
+    if (state.growthLimit.databases.isOn) budget.error ||= state.growthLimit.databases.refusal;
     const isDone = budget.error === "";
     const isCommitted = isDone && !isDryRun;
     if (isCommitted) state.commit();
@@ -452,7 +454,8 @@ export class Executor implements NestedExecutor {
     this.#prepare(command, args, db, out);
     this.state.shard.usage.observe(command, args, db);
     out.observer?.onStart(command, args, db);
-    handler(x);
+    if (this.#context.isUndoable && this.state.growthLimit.databases.isOn) runWithinDatabaseLimit(x, handler);
+    else handler(x);
     if (this.#context.metOverdue) {
       // The read found an expired key and will be retried (see `read`), so cancel the remaining slices.
       x.slice?.(true);

@@ -10,6 +10,7 @@ import type { Values } from "../../lua/value.ts";
 import { refusesMemory } from "../executor/command-work.ts";
 import type { Execution } from "../executor/execution.ts";
 import { requestGrowth } from "../executor/write-memory.ts";
+import { overDatabaseLimit } from "../state/scripts/database-growth.ts";
 import { overGrowthLimit, overMaxmemory } from "../state/scripts/growth-limit.ts";
 import { signatureOf } from "../state/scripts/script-growth.ts";
 import { client } from "./redis-library.ts";
@@ -48,6 +49,13 @@ export function runScript(x: Execution, { name, keys, argv, mayWrite, allowsFull
     out.error(overMaxmemory);
     return;
   }
+  const { databases } = state.growthLimit;
+  if (mayWrite && !isRead && allowsFullMemory === false && databases.refusesScript(x.db)) {
+    out.error(overDatabaseLimit(x.db));
+    return;
+  }
+  // This counts as the first write, after which a script may add data to a full database.
+  if (!isRead && allowsFullMemory === true) databases.add(x.db, 0);
   client.isMemoryFull = isFull && allowsFullMemory !== true;
   if (isLimited) client.unmeasuredBytes = requestGrowth(x.args);
   const before = out.length;

@@ -21,6 +21,7 @@ import { arityFits, commands, findCommand, findSubcommand } from "../../protocol
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { writeNumber, writeText } from "../../protocol/text-bytes.ts";
 import { stepsPerArgument, stepsPerCommand, stepsPerThrow, stepsSavedByScript } from "../costs.ts";
+import { callWriter } from "../executor/call-writer.ts";
 import type { Execution, NestedExecutor } from "../executor/execution.ts";
 import { requirementOf } from "../executor/requirement.ts";
 import { partialRefusal, slotRefusal } from "../executor/slot-check.ts";
@@ -30,9 +31,8 @@ import { overMaxmemory } from "../state/scripts/growth-limit.ts";
 import type { State } from "../state/state.ts";
 import type { Denial } from "../state/users/permissions.ts";
 import { denialMessage, denialOf, deniedObject, type User } from "../state/users/user.ts";
+import { bytesAdded, bytesOfTargets } from "../types/added-bytes.ts";
 import { type EngineRules, engineVersionMax } from "../version.ts";
-import { bytesAdded, bytesOfTargets } from "./added-bytes.ts";
-import { callWriter } from "./call-writer.ts";
 import { answerOwn, isOwn } from "./own-commands.ts";
 import { ReplyReader } from "./reply-reader.ts";
 

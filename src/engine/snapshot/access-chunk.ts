@@ -28,10 +28,13 @@ const keysPerChunk = 4_096;
  * two chunks: the loader ignores hashes that it does not know.
  */
 export function* accessChunks(accesses: Accesses, keyspaces: readonly Keyspace[]): Generator<Chunk> {
-  const { kind, epochMs } = accesses;
-  if (kind === undefined || !Number.isFinite(epochMs)) return;
-  for (const [db, keyspace] of keyspaces.entries())
-    for (let from = 0; from >= 0 && keyspace.records > 0 && accesses.kind === kind;) {
+  const { epochMs } = accesses;
+  if (!Number.isFinite(epochMs)) return;
+  const kinds = keyspaces.map((_, db) => accesses.kindOf(db));
+  for (const [db, keyspace] of keyspaces.entries()) {
+    const kind = kinds[db];
+    if (kind === undefined) continue;
+    for (let from = 0; from >= 0 && keyspace.records > 0 && accesses.kindOf(keyspace.db) === kind;) {
       const count = Math.min(keyspace.records, keysPerChunk);
       const chunk = Buffer.alloc(headerBytes + count * itemBytes);
       const view = viewOf(chunk);
@@ -47,6 +50,7 @@ export function* accessChunks(accesses: Accesses, keyspaces: readonly Keyspace[]
       });
       yield [chunk.subarray(0, end)];
     }
+  }
 }
 
 /** Throws KvorumError if a chunk of statistics is damaged. */
@@ -59,8 +63,8 @@ export function checkAccessChunk(chunk: Buffer): void {
 /** Loads a chunk of statistics, unless the eviction policy does not use them. Throws KvorumError if it is damaged. */
 export function loadAccessChunk({ accesses, keyspaces }: State, chunk: Buffer): void {
   checkAccessChunk(chunk);
-  const { uses } = keyspaces[chunk[1]!] ?? refuse(0, "access statistics of no database");
-  if (!accesses.adopt(trackingKinds[chunk[2]!]!, chunk.readDoubleLE(3))) return;
+  const { db, uses } = keyspaces[chunk[1]!] ?? refuse(0, "access statistics of no database");
+  if (!accesses.adopt(db, trackingKinds[chunk[2]!]!, chunk.readDoubleLE(3))) return;
   const view = viewOf(chunk);
   for (let at = headerBytes; at < chunk.length; at += itemBytes) {
     const hash = view.getInt32(at, true);

@@ -61,8 +61,6 @@ export class State {
   revision = 0;
   /** The rules of the current engine version. Setting `version` changes them. */
   rules: EngineRules = rulesAt(1);
-  /** Number of keys evicted since startup. */
-  evictedKeys = 0;
 
   readonly context: ApplyContext & { readonly counters: MemoryCounters } = {
     now: Number.NEGATIVE_INFINITY,
@@ -324,6 +322,7 @@ export class State {
     this.#scriptsRun = 0;
     this.budget.limitScriptPages(Number.POSITIVE_INFINITY);
     this.growthLimit.isOn = false;
+    this.growthLimit.databases.isOn = false;
     this.subscribers.selected = undefined;
     this.history.beginEntry();
     const removed = this.isDue(context.now) ? this.expiry.remove(limit) : 0;
@@ -398,15 +397,16 @@ export class State {
     const { changes, onScriptLog } = this;
     const { onMiss } = changes;
     const scriptsRun = this.#scriptsRun;
-    const { isOn } = this.growthLimit;
-    this.growthLimit.isOn = false;
+    const { growthLimit } = this;
+    const wereOn = [growthLimit.isOn, growthLimit.databases.isOn] as const;
+    growthLimit.isOn = growthLimit.databases.isOn = false;
     changes.onMiss = undefined;
     this.onScriptLog = () => {};
     const result = dryRun();
     changes.onMiss = onMiss;
     this.onScriptLog = onScriptLog;
     this.#scriptsRun = scriptsRun;
-    this.growthLimit.isOn = isOn;
+    [growthLimit.isOn, growthLimit.databases.isOn] = wereOn;
     return result;
   }
 

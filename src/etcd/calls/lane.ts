@@ -52,7 +52,7 @@ class LaneWriter extends ReplyWriter {
 /** The parts of the node that handle requests. */
 export type Store = Pick<
   ServerContext,
-  "replica" | "admission" | "evictor" | "clientMemory" | "parts" | "settings" | "stats"
+  "replica" | "admission" | "memory" | "clientMemory" | "parts" | "settings" | "stats"
 > & {
   readonly gate: Pick<StartupGate, "isOpen" | "hold">;
 };
@@ -178,7 +178,7 @@ export class RequestLane implements Origin {
     spareArgs = undefined;
     encode(args, command, bytes, from, to);
     const isSubmitted = this.#admitAndSubmit(command, args, receiver);
-    this.#store.evictor.endRequest(!isSubmitted);
+    this.#store.memory.endRequest(!isSubmitted);
     spareArgs = args;
     return isSubmitted;
   }

@@ -1,7 +1,6 @@
 import { stallTexts } from "../../server/cluster/readiness.ts";
 import { topologyOf } from "../../server/cluster/topology.ts";
 import type { ServerContext } from "../../server/context.ts";
-import { isFull } from "../../server/memory/assess.ts";
 import type { Method } from "../calls/call.ts";
 import type { Client } from "../calls/client.ts";
 import { codes, EtcdError } from "../calls/status.ts";
@@ -97,11 +96,11 @@ function alarmsOf(server: ServerContext): Draft<"AlarmMember">[] {
   return alarms.map((alarm) => ({ memberID: memberIdOf(self), alarm }));
 }
 
-/** Whether the memory limit that applies to etcd clients has been reached. */
-function isOverLimit({ replica, settings, evictor, budget }: ServerContext): boolean {
-  if (replica.store.etcdDatabase !== 0) return budget.refusesEtcdPuts();
-  if (settings.maxmemoryBytes === 0) return false;
-  return evictor.isOn ? evictor.isFull : !evictor.awaitsLeader && isFull(budget.reclaim().level);
+/** Whether a memory limit that applies to etcd clients has been reached. */
+function isOverLimit({ replica, memory, budget }: ServerContext): boolean {
+  const { etcdDatabase } = replica.store;
+  if (memory.of(etcdDatabase)?.isReached()) return true;
+  return etcdDatabase === 0 ? memory.total.isReached() : budget.refusesEtcdPuts();
 }
 
 const noSpace = 1;

@@ -354,6 +354,11 @@ export interface NodeSettings {
    */
   readonly maxmemoryPolicy?: OptionValue<"maxmemoryPolicy">;
   /**
+   * `maxmemory-databases LIMITS`: a limit and a policy for single databases, such as "0 0 allkeys-lru 1 512mb
+   * noeviction"; a limit of 0: only maxmemory; other databases follow maxmemory-policy
+   */
+  readonly maxmemoryDatabases?: OptionValue<"maxmemoryDatabases"> | readonly (string | number)[];
+  /**
    * `maxmemory-samples COUNT`: number of keys sampled for each evicted key
    */
   readonly maxmemorySamples?: OptionValue<"maxmemorySamples">;

@@ -47,6 +47,7 @@ export function toCommand(
       firstKey === 1 &&
       lastKey === 1 &&
       !dependsOnArguments &&
+      !row.namesDatabase &&
       !row.flags.includes("movablekeys"),
     firstKey,
     lastKey,

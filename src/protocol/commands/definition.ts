@@ -339,7 +339,7 @@ export interface Command extends CompleteDefinition, Resolution {
   readonly waits: boolean;
   /**
    * Whether this is a single-key read or write whose handling does not depend on its arguments: it never
-   * blocks, has no read-only variant and wraps no other command. Most requests qualify, and skip those
+   * blocks, has no read-only variant, names no database and wraps no other command. Most requests qualify, and skip those
    * checks.
    */
   readonly isPlain: boolean;

@@ -1,7 +1,7 @@
 import type { Engine } from "../../engine/engine.ts";
 import type { Request } from "../contract.ts";
 import type { Departures } from "../waiting/departures.ts";
-import { limitScripts } from "./script-limits.ts";
+import { limitDatabases, limitScripts } from "./script-limits.ts";
 import { SubscriberUpdates, type SubscriberUpdatesParts, selectCounts } from "./subscriber-updates.ts";
 import type { WriteQueue } from "./write-queue.ts";
 
@@ -46,6 +46,7 @@ export class EntryPrefix {
     mayRunScript: boolean,
   ): void {
     limitScripts(this.#engine, this.#queue, request, quorum);
+    limitDatabases(this.#engine, this.#queue, request, quorum);
     if (mayRunScript) selectCounts(this.#engine, this.#queue, quorum);
   }
 }

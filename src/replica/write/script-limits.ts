@@ -1,4 +1,5 @@
 import type { Engine } from "../../engine/engine.ts";
+import { isMeasuredInDatabases } from "../../engine/executor/database-limits.ts";
 import { forEachNested } from "../../engine/executor/nested-commands.ts";
 import { copiesData, deliveryOptionsOf } from "../../engine/executor/write-memory.ts";
 import { encodeCall } from "../caller.ts";
@@ -43,8 +44,34 @@ export function limitScripts(
   const totals = [...scriptMemory.allowance(), ...(roomBytes === undefined ? [] : [roomBytes])].map(
     (bytes) => growthLimit.totalBytes + Math.ceil(bytes),
   );
-  const logged = open.growthLimits;
-  if (logged?.length === totals.length && totals.every((total, i) => total === logged[i])) return;
+  if (areEqual(open.growthLimits, totals)) return;
   queue.addWrite(encodeCall(["KVORUM", "SCRIPTGROWTH", ...totals.map(String)]), 0, noOrigin, quorum, 0);
   open.growthLimits = totals;
+}
+
+/** Like `limitScripts`, for the limits of single databases. */
+export function limitDatabases(
+  engine: Engine,
+  queue: WriteQueue,
+  request: Pick<Request, "command" | "origin">,
+  quorum: number,
+): void {
+  const numbers = databaseLimitsFor(engine, request);
+  if (numbers === undefined || areEqual(queue.open.databaseLimits, numbers)) return;
+  queue.addWrite(encodeCall(["KVORUM", "DBGROWTH", ...numbers.map(String)]), 0, noOrigin, quorum, 0);
+  queue.open.databaseLimits = numbers;
+}
+
+/** Returns the numbers for `DatabaseGrowth.set` if the engine has to enforce the limits of databases for a write. */
+export function databaseLimitsFor(
+  { rules, growthLimit }: Engine,
+  { command, origin: { scriptMemory } }: Pick<Request, "command" | "origin">,
+): number[] | undefined {
+  if (!scriptMemory?.limitsDatabases || !rules.databaseLimits) return undefined;
+  const isMeasured = isMeasuredInDatabases(command.numbered ?? command);
+  return isMeasured ? growthLimit.databases.encode(scriptMemory.databaseRooms!()) : undefined;
+}
+
+function areEqual(logged: readonly number[] | undefined, numbers: readonly number[]): boolean {
+  return logged?.length === numbers.length && numbers.every((number, i) => number === logged[i]);
 }

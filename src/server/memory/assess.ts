@@ -1,3 +1,4 @@
+import type { EvictionSettings } from "../../settings/database-limits.ts";
 import type { Settings } from "../../settings/settings.ts";
 import { countedBaseline, smallestCacheBytes } from "./baseline.ts";
 import { drainMarginBytes, etcdMarginShare, unreleasedBytesMax } from "./margins.ts";
@@ -29,13 +30,13 @@ export interface Usage {
 export type MemorySettings = Pick<
   Settings,
   | "maxmemoryBytes"
-  | "maxmemoryPolicy"
   | "maxmemoryScope"
   | "hasDefaultLimit"
   | "memoryBytes"
   | "historyBytesMax"
   | "etcdQuotaBytes"
->;
+> &
+  EvictionSettings;
 
 /**
  * How full memory is.
@@ -47,14 +48,19 @@ export type MemorySettings = Pick<
  */
 export type Level = "ok" | "tight" | "full" | "exhausted";
 
-export interface Assessment {
+/** How close memory is to one limit: maxmemory, or that of a database. */
+export interface Fill {
   readonly level: Level;
-  /** The memory that counts toward maxmemory. That of deleted data does not, even before it is released. */
+  /** The memory that counts toward the limit. That of deleted data does not, even before it is released. */
   readonly countedBytes: number;
-  /** The bytes that writes may add. It is negative if the store is full, and Infinity without maxmemory. */
+  /** The bytes that writes may add. It is negative if memory is full, and Infinity without a limit. */
   readonly availableBytes: number;
-  /** Whether `countedBytes` exceeds 90 % of maxmemory. Unreleased memory can make a store full below that. */
+  /** Whether `countedBytes` exceeds 90 % of the limit. Unreleased memory can make a store full below that. */
   readonly isNearlyFull: boolean;
+}
+
+/** The `Fill` of the whole store, and its details. */
+export interface Assessment extends Fill {
   /** Whether the data exceeds the default maxmemory by more than the margin for a reserved etcd database. */
   readonly isContainerFull: boolean;
   /** `countedBytes`, and the memory of deleted data that only waits to be released. */
@@ -110,12 +116,10 @@ export function assess(usage: Usage, settings: MemorySettings): Assessment {
   const availableBytes = isLimited ? Math.min(freeBytes, roomBytes) : Number.POSITIVE_INFINITY;
 
   const isNearlyFull = isLimited && countedBytes > nearlyFullShare * maxmemoryBytes;
-  let level: Level = isNearlyFull ? "tight" : "ok";
-  if (availableBytes < 0) level = "full";
-  if (hasDefaultLimit && availableBytes < -drainMarginBytes(maxmemoryBytes, usage.inheritedBytes))
-    level = "exhausted";
+  const isExhausted =
+    hasDefaultLimit && availableBytes < -drainMarginBytes(maxmemoryBytes, usage.inheritedBytes);
   return {
-    level,
+    level: isExhausted ? "exhausted" : levelOf(availableBytes, isNearlyFull),
     countedBytes,
     availableBytes,
     isNearlyFull,
@@ -130,6 +134,18 @@ export function assess(usage: Usage, settings: MemorySettings): Assessment {
     historyRoomBytes,
     overdueBytes,
   };
+}
+
+/** Decides how full a database is that has a limit of its own, or none if `limitBytes` is 0. */
+export function assessDatabase(countedBytes: number, limitBytes: number): Fill {
+  const availableBytes = limitBytes > 0 ? limitBytes - countedBytes : Number.POSITIVE_INFINITY;
+  const isNearlyFull = limitBytes > 0 && countedBytes > nearlyFullShare * limitBytes;
+  return { level: levelOf(availableBytes, isNearlyFull), countedBytes, availableBytes, isNearlyFull };
+}
+
+function levelOf(availableBytes: number, isNearlyFull: boolean): Level {
+  if (availableBytes < 0) return "full";
+  return isNearlyFull ? "tight" : "ok";
 }
 
 /** Whether a level is `full` or `exhausted`. */

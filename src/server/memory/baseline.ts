@@ -1,4 +1,4 @@
-import { noEviction } from "../../engine/state/eviction/policy.ts";
+import { type EvictionSettings, mayEvict } from "../../settings/database-limits.ts";
 import type { ServerSettings } from "../../settings/settings.ts";
 
 /**
@@ -15,15 +15,12 @@ const roomBytesMin = 16 * 2 ** 20;
  * to the data, and for an evicting node whose limit is within `bytes`, which would otherwise evict every key.
  */
 export function countedBaseline(
-  {
-    maxmemoryBytes,
-    maxmemoryPolicy,
-    maxmemoryScope,
-  }: Pick<ServerSettings, "maxmemoryBytes" | "maxmemoryPolicy" | "maxmemoryScope">,
+  settings: Pick<ServerSettings, "maxmemoryBytes" | "maxmemoryScope"> & EvictionSettings,
   bytes: number,
 ): number {
+  const { maxmemoryBytes, maxmemoryScope } = settings;
   const isSmall = maxmemoryBytes >= smallestCacheBytes && maxmemoryBytes <= bytes;
-  return maxmemoryScope === "data" || (isSmall && maxmemoryPolicy !== noEviction) ? 0 : bytes;
+  return maxmemoryScope === "data" || (isSmall && mayEvict(settings)) ? 0 : bytes;
 }
 
 /** Returns a warning if the process takes all or nearly all of maxmemory. */

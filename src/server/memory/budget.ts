@@ -1,16 +1,54 @@
 import { limits } from "../../base/limits.ts";
+import { noEviction } from "../../engine/state/eviction/policy.ts";
 import type { Replica } from "../../replica/contract.ts";
 import type { Settings } from "../../settings/settings.ts";
 import { type Compaction, overdueChanges, RecentRevisions } from "../../watches/history-limit.ts";
 import type { Stats } from "../stats/stats.ts";
-import { type Assessment, assess, type Usage, unevictableBytesMax } from "./assess.ts";
+import {
+  type Assessment,
+  assess,
+  assessDatabase,
+  type Fill,
+  nearlyFullShare,
+  type Usage,
+  unevictableBytesMax,
+} from "./assess.ts";
 import { InheritedExcess } from "./inherited-excess.ts";
 import { drainMarginBytes } from "./margins.ts";
-import { updatePressure } from "./releaser.ts";
 import { SplitSurplus } from "./split-surplus.ts";
 
+/** Measures memory against one limit: maxmemory, or that of a database. */
+export interface Budget {
+  /** The database that is limited; undefined for maxmemory. */
+  readonly db: number | undefined;
+  /** 0 if there is no limit. */
+  readonly limitBytes: number;
+  /** Whether the limit is derived from the memory of a container, which it must protect. */
+  readonly isContainerDefault: boolean;
+  /** Returns how full memory is. It frees nothing, so it is allowed during a command. */
+  assess(): Fill;
+  /**
+   * Like `assess`, but first releases the memory of deleted data while `needed` is negative, for a limited time.
+   * The result includes what the last writes add to search indexes. Must not be called during a command.
+   */
+  reclaim(needed?: "availableBytes" | "headroomBytes"): Fill;
+}
+
+/** The memory of one database, as operators see it. */
+export interface DatabaseMemory {
+  readonly db: number;
+  readonly usedBytes: number;
+  /** Its own limit, or `etcd-quota` if that is lower in a reserved etcd database; 0 if it has none. */
+  readonly limitBytes: number;
+  readonly policy: string;
+  readonly evictedKeys: number;
+  /** Whether the keys that cannot be evicted take more than 90 % of its limit. */
+  readonly isNearlyFull: boolean;
+}
+
 /** Measures a member's store for `assess`, and frees memory for writes that would not fit otherwise. */
-export class MemoryBudget {
+export class MemoryBudget implements Budget {
+  readonly db = undefined;
   /** Whether the level was `exhausted` at the server's last tick, for code that cannot afford to assess it. */
   wasExhausted = false;
   readonly recentRevisions: RecentRevisions = new RecentRevisions();
@@ -27,25 +65,37 @@ export class MemoryBudget {
     this.#surplus = new SplitSurplus(replica);
   }
 
+  get limitBytes(): number {
+    return this.#settings.maxmemoryBytes;
+  }
+
+  get isContainerDefault(): boolean {
+    return this.#settings.hasDefaultLimit;
+  }
+
   tick(): void {
     const { hasDefaultLimit, maxmemoryBytes } = this.#settings;
-    const { store, availability, isCatchingUp } = this.#replica;
+    const { availability, isCatchingUp } = this.#replica;
     if (hasDefaultLimit) this.#surplus.tick();
-    updatePressure(store.eviction, maxmemoryBytes, this);
+    this.updatePressure();
     const isLoading = !availability.hasData || isCatchingUp === true;
     if (hasDefaultLimit) this.#inherited.update(maxmemoryBytes, -this.assess().availableBytes, isLoading);
     this.wasExhausted = hasDefaultLimit && this.reclaim().level === "exhausted";
   }
 
-  /** Returns how full memory is. It frees nothing, so it is allowed during a command. See `Usage.hasDefragmented`. */
+  /** Makes the engine release the memory of deleted data sooner, from when the store is nearly full until it is half empty. */
+  updatePressure(): void {
+    const { eviction } = this.#replica.store;
+    const share = this.limitBytes === 0 ? 0 : this.assess().residentBytes / this.limitBytes;
+    eviction.isTight = share > (eviction.isTight ? relaxedShare : nearlyFullShare);
+    if (share > 1 + limits.cacheWritesShare) eviction.dropSpares();
+  }
+
+  /** See `Usage.hasDefragmented`. */
   assess(hasDefragmented: boolean = false): Assessment {
     return assess(this.measure(hasDefragmented), this.#settings);
   }
 
-  /**
-   * Like `assess`, but first releases the memory of deleted data while `needed` is negative, for a limited time.
-   * The result includes what the last writes add to search indexes. Must not be called during a command.
-   */
   reclaim(needed: "availableBytes" | "headroomBytes" = "availableBytes"): Assessment {
     const { store, availability } = this.#replica;
     const { eviction } = store;
@@ -79,6 +129,39 @@ export class MemoryBudget {
       smallestMemoryBytes: store.settings.smallest.processBytes,
       hasDefragmented,
     };
+  }
+
+  /** Returns the memory of the keys that count toward maxmemory, how much of it the policies may evict, and how much is in databases that never evict. */
+  measureKeys(): Readonly<Record<"keyBytes" | "evictableBytes" | "protectedBytes", number>> {
+    const { store } = this.#replica;
+    const sizes = { keyBytes: 0, evictableBytes: 0, protectedBytes: 0 };
+    for (let db = 0; db < store.settings.databases; db++) {
+      if (db !== 0 && db === store.etcdDatabase) continue;
+      const bytes = store.bytesOf(db);
+      sizes.keyBytes += bytes;
+      sizes.evictableBytes += bytes * store.eviction.evictableShareOf(db);
+      if (store.eviction.policyOf(db) === undefined) sizes.protectedBytes += bytes;
+    }
+    return sizes;
+  }
+
+  /** Describes each database that has data, has lost keys to eviction, or is listed in `maxmemory-databases`. */
+  databases(): DatabaseMemory[] {
+    const { store } = this.#replica;
+    const { eviction, etcdDatabase } = store;
+    const databases: DatabaseMemory[] = [];
+    for (let db = 0; db < store.settings.databases; db++) {
+      const own = this.#settings.maxmemoryDatabases.find((one) => one.db === db);
+      const evictedKeys = eviction.evictedKeys[db]!;
+      if (own === undefined && evictedKeys === 0 && eviction.keyspaceOf(db)!.records === 0) continue;
+      const quotaBytes = db !== 0 && db === etcdDatabase ? this.#settings.etcdQuotaBytes : 0;
+      const limitBytes = Math.min(own?.limitBytes || quotaBytes, quotaBytes || Number.POSITIVE_INFINITY);
+      const usedBytes = store.bytesOf(db);
+      const { isNearlyFull } = assessDatabase(usedBytes * (1 - eviction.evictableShareOf(db)), limitBytes);
+      const policy = eviction.policyOf(db)?.name ?? noEviction;
+      databases.push({ db, usedBytes, limitBytes, policy, evictedKeys, isNearlyFull });
+    }
+    return databases;
   }
 
   get #baselineBytes(): number {
@@ -155,3 +238,4 @@ export class MemoryBudget {
  */
 const releaseStepsMin = 1_000;
 const bytesPerReleaseStep = 128;
+const relaxedShare = 0.5;

@@ -1,22 +1,15 @@
-import { Arguments } from "../../protocol/arguments.ts";
+import { scanQueued } from "../../engine/executor/transaction.ts";
+import type { Arguments } from "../../protocol/arguments.ts";
 import type { BulkList } from "../../protocol/bulk-list.ts";
-import { commandOf } from "../../protocol/commands/table.ts";
-import { readWholeCommand } from "../../protocol/whole-command.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
 import type { Replica } from "../../replica/contract.ts";
-import type { Settings } from "../../settings/settings.ts";
-import type { MemoryBudget } from "./budget.ts";
+import type { Budget } from "./budget.ts";
 import { jobMarginBytes } from "./margins.ts";
 
 /** The queued commands of a transaction, and the bytes that they add according to their requests. */
-interface Transaction {
+export interface DrainingTransaction {
   readonly queued: BulkList;
   readonly growthBytes: number;
-}
-
-interface Parts {
-  readonly replica: Pick<Replica, "store">;
-  readonly settings: Pick<Settings, "maxmemoryBytes" | "hasDefaultLimit">;
-  readonly budget: Pick<MemoryBudget, "reclaim">;
 }
 
 /**
@@ -25,10 +18,11 @@ interface Parts {
  * put a store any distance above maxmemory, and its workers must still be able to drain it.
  */
 export class DrainAllowance {
-  readonly #parts: Parts;
-  /** The maxmemory to which `#lowestBytes` refers. */
+  readonly #replica: Pick<Replica, "store">;
+  readonly #budget: Budget;
+  /** The limit to which `#lowestBytes` refers. */
   #limitBytes = 0;
-  /** The least number of bytes by which the store was found above maxmemory. */
+  /** The least number of bytes by which the store was found above that limit. */
   #lowestBytes: number = Number.POSITIVE_INFINITY;
   /**
    * The estimated growth from the transactions that were admitted since then. Small ones have an allowance of their own,
@@ -38,17 +32,18 @@ export class DrainAllowance {
   /** The largest value and the largest request so far of the first keys that those transactions wrote. */
   readonly #written = new Map<string, { valueBytes: number; requestBytes: number }>();
 
-  constructor(parts: Parts) {
-    this.#parts = parts;
+  constructor(replica: Pick<Replica, "store">, budget: Budget) {
+    this.#replica = replica;
+    this.#budget = budget;
   }
 
   /** Whether a transaction may be executed in a full store. If so, counts it. */
-  admits(transaction: Transaction): boolean {
-    const { settings, budget } = this.#parts;
-    if (settings.hasDefaultLimit && budget.reclaim().level === "exhausted") return false;
+  admits(transaction: DrainingTransaction): boolean {
+    const budget = this.#budget;
+    if (budget.isContainerDefault && budget.reclaim().level === "exhausted") return false;
     const excessBytes = -budget.reclaim().availableBytes;
-    if (excessBytes <= this.#lowestBytes || settings.maxmemoryBytes !== this.#limitBytes) {
-      this.#limitBytes = settings.maxmemoryBytes;
+    if (excessBytes <= this.#lowestBytes || budget.limitBytes !== this.#limitBytes) {
+      this.#limitBytes = budget.limitBytes;
       this.#lowestBytes = excessBytes;
       this.#addedBytes = { small: 0, large: 0 };
       this.#written.clear();
@@ -62,30 +57,21 @@ export class DrainAllowance {
   }
 
   /** Estimates the growth from a transaction. A key that was written before counts with its measured growth since then. */
-  #growthOf({ queued, growthBytes }: Transaction): number {
+  #growthOf({ queued, growthBytes }: DrainingTransaction): number {
     if (growthBytes === Number.POSITIVE_INFINITY) return growthBytes;
-    const args = new Arguments();
     let growth = growthBytes;
-    let db = 0;
-    queued.scan((bytes, from, to, index) => {
-      // Databases and commands alternate.
-      if (index % 2 === 0) db = Number(bytes.toString("latin1", from, to));
-      else {
-        readWholeCommand(bytes, from, args);
-        growth += this.#correctionFor(db, args);
-      }
-      return true;
+    scanQueued(queued, (command, args, db) => {
+      growth += this.#correctionFor(db, command, args);
     });
     return growth;
   }
 
   /** Returns the difference between the growth that is counted for a command and the size of its request. */
-  #correctionFor(db: number, args: Arguments): number {
-    const command = commandOf(args);
+  #correctionFor(db: number, command: Command, args: Arguments): number {
     const { denyOom, firstKey, lastKey } = command;
     if (!denyOom || firstKey === 0 || firstKey !== lastKey || args.lengthOf(firstKey) > keyBytesMax) return 0;
     const name = `${db} ${args.text(firstKey)}`;
-    const valueBytes = this.#parts.replica.store.bytesOfTargets(db, command, args);
+    const valueBytes = this.#replica.store.bytesOfTargets(db, command, args);
     if (valueBytes === 0) return 0;
     const requestBytes = args.to - args.from;
     const most = this.#written.get(name);

@@ -19,7 +19,7 @@ test("an eviction or compaction is submitted again only after its reply", async 
     for (let i = 0; i < 5; i++) {
       for (const victims of eviction.choose(1, 1, queue.goingKeys)) {
         chosen.push(String(victims.keys));
-        queue.evict(victims, false);
+        queue.evict(victims);
       }
       queue.compact({ db: 0, revision: 0 });
     }

@@ -51,8 +51,8 @@ export class EvictionQueue {
     return this.#inFlight > 0;
   }
 
-  /** Submits the removal of keys. With `isVolatile`, those that have lost their TTL meanwhile are kept. */
-  evict({ db, keys, ids, bytes }: Victims, isVolatile: boolean): void {
+  /** Submits the removal of keys. */
+  evict({ db, isVolatile, keys, ids, bytes }: Victims): void {
     const release = (): void => {
       for (const id of ids) this.goingKeys.delete(id);
     };

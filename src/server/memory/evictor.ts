@@ -1,26 +1,36 @@
 import { limits } from "../../base/limits.ts";
+import { noEviction } from "../../engine/state/eviction/policy.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Replica } from "../../replica/contract.ts";
 import { type HeldClient, type HOLD, WaitList } from "../../replica/hold.ts";
+import { policyNameOf } from "../../settings/database-limits.ts";
 import type { Settings } from "../../settings/settings.ts";
-import type { Assessment } from "./assess.ts";
-import type { MemoryBudget } from "./budget.ts";
+import { nearlyFullShare } from "./assess.ts";
+import type { Budget, MemoryBudget } from "./budget.ts";
 import { EvictionQueue } from "./eviction-queue.ts";
-import { updatePressure } from "./releaser.ts";
 
-/** The settings for the memory limit and the eviction policy. */
-type MemorySettings = Pick<
-  Settings,
-  "maxmemoryBytes" | "maxmemoryPolicy" | "maxmemorySamples" | "lfuLogFactor" | "lfuDecayMinutes"
-> &
-  Partial<Pick<Settings, "isMaxmemoryDefault">>;
+/** What a member knows about the eviction policies of its leader. */
+export interface LeaderPolicy {
+  /** Whether the leader evicts the keys of a database; undefined until this member has heard from a leader. */
+  evicts: ((db: number) => boolean) | undefined;
+  /** Whether this member has yet to catch up after startup or a snapshot install. Until then, its own policies may be outdated. */
+  isCatchingUp: boolean;
+  /** The monotonic time at which this member first knew a leader. */
+  knownSinceMs: number | undefined;
+}
 
-/** What the evictor needs from the memory budget. */
-type Budget = Pick<MemoryBudget, "assess" | "reclaim" | "overdueChanges">;
+export interface EvictorParts {
+  readonly replica: Replica;
+  readonly clock: Clock;
+  readonly settings: Settings;
+  /** The budget of the whole store. */
+  readonly budget: Pick<MemoryBudget, "assess" | "measureKeys" | "overdueChanges" | "updatePressure">;
+  readonly leader: LeaderPolicy;
+}
 
 /**
- * Keeps the data below maxmemory by evicting keys, if `maxmemory-policy` allows it. The member that receives
- * a write evicts for it: it chooses keys and submits their removal before the write. The log carries the
+ * Keeps the data below a limit by evicting keys from the databases whose policy allows it. The member that
+ * receives a write evicts for it: it chooses keys and submits their removal before the write. The log carries the
  * removal, so all members evict the same keys, and eviction keeps pace wherever clients write:
  *
  *   a write ─► admits ─► Eviction.choose ─► KVORUM EVICT key …, the write ─► log ─► all members
@@ -29,27 +39,20 @@ type Budget = Pick<MemoryBudget, "assess" | "reclaim" | "overdueChanges">;
  * limit. Its clients' writes wait while more than that is in flight, or while the data exceeds the limit by
  * more than that.
  *
- * Only the leader evicts without a write, and other members evict only if the leader's policy does. The
- * settings of one follower therefore cannot empty a store that is not a cache.
+ * Only the leader evicts without a write, and other members evict from a database only if the leader's policy
+ * does. The settings of one follower therefore cannot empty a database that is not a cache.
  */
 export class Evictor {
   /** Whether eviction is lagging, so that writes that may allocate memory have to wait (see `hold`). */
   isBehind = false;
-  /** Whether the policy of the leader evicts; undefined until this member has heard from a leader. */
-  leaderEvicts: boolean | undefined;
-  /**
-   * Whether this member has yet to catch up after startup or a snapshot install. Until then, its eviction
-   * policy may be outdated.
-   */
-  isCatchingUp = false;
   /**
    * Whether the data has been within the current default of maxmemory. Otherwise that default evicts nothing,
    * so that an upgrade or a smaller container loses no keys.
    */
   wasWithinDefault = false;
+  readonly #parts: EvictorParts;
   readonly #replica: Replica;
   readonly #clock: Clock;
-  readonly #settings: MemorySettings;
   readonly #budget: Budget;
   readonly #queue: EvictionQueue;
   readonly #held: WaitList;
@@ -57,13 +60,14 @@ export class Evictor {
   #creditBytes = 0;
   /** Bytes that were admitted since the last `endRequest`. */
   #requestBytes = 0;
-  /** Bytes still to be evicted after maxmemory was lowered. Writes do not wait for this backlog. */
+  /** Bytes still to be evicted after the limit was lowered. Writes do not wait for this backlog. */
   #backlogBytes = 0;
   #members = 1;
   /** Whether the last search found no evictable key. */
   #isExhausted = false;
-  /** Monotonic time at which this member first knew a leader. */
-  #leaderKnownMs: number | undefined;
+  /** The databases under this limit whose policy evicts at this member, and those of them whose policy also does at the leader. */
+  #ownDatabases: ReadonlySet<number> = new Set();
+  #agreedDatabases: ReadonlySet<number> = new Set();
   /** For how many more ticks an admitted write of unpredictable size may still be awaiting its reply. */
   #growthTicks = 0;
   #isAfterGrowth = false;
@@ -72,47 +76,45 @@ export class Evictor {
   #isStepScheduled = false;
   #isOpen = true;
 
-  constructor(replica: Replica, clock: Clock, settings: MemorySettings, budget: Budget) {
+  constructor(parts: EvictorParts, budget: Budget) {
+    const { replica, clock } = parts;
+    this.#parts = parts;
     this.#replica = replica;
     this.#clock = clock;
     this.#held = new WaitList(clock, "eviction", (sinceMs) => replica.stallTimeout?.(sinceMs));
-    this.#settings = settings;
     this.#budget = budget;
     this.#queue = new EvictionQueue(replica, () => this.#scheduleStep());
-    this.#applySettings();
   }
 
-  /** Must be called after the memory settings, `leaderEvicts`, `isCatchingUp` or `wasWithinDefault` have changed. */
+  /** Must be called after the limit, the policies, the `LeaderPolicy` or `wasWithinDefault` have changed. */
   reconfigure(): void {
-    this.#applySettings();
+    const { settings, leader } = this.#parts;
+    const covered = this.#budget.db === undefined ? allDatabases : [this.#budget.db];
+    const own = covered.filter((db) => policyNameOf(settings, db) !== noEviction);
+    this.#ownDatabases = new Set(own);
+    this.#agreedDatabases = new Set(own.filter((db) => leader.evicts?.(db)));
     this.#creditBytes = 0;
     this.#backlogBytes = this.isOn ? Math.max(0, this.#overBytes) : 0;
-    this.#updatePressure();
+    this.#parts.budget.updatePressure();
     // New writes must not overtake the held ones.
     this.isBehind = this.#held.size > 0;
     if (this.isBehind) this.#clock.nextTurn(() => this.#release());
   }
 
-  /** Whether eviction is enabled and, under a volatile policy, some key has a TTL. */
+  /** Whether eviction is enabled, some key is evictable, and the databases that never evict do not nearly fill maxmemory. */
   get canEvict(): boolean {
-    const { store } = this.#replica;
     if (!this.isOn) return false;
-    if (store.eviction.policy?.isVolatile !== true) return true;
-    for (let db = 0; db < store.settings.databases; db++)
-      if ((db === 0 || db !== store.etcdDatabase) && store.keyspace(db).expires > 0) return true;
-    return false;
+    const { budget, settings } = this.#parts;
+    const { evictableBytes, keyBytes, protectedBytes } = budget.measureKeys();
+    const keptBytes = protectedBytes === 0 ? 0 : protectedBytes + budget.assess().programBytes;
+    return (evictableBytes > 0 || keyBytes === 0) && keptBytes <= nearlyFullShare * settings.maxmemoryBytes;
   }
 
-  /**
-   * Whether eviction is enabled: maxmemory is set, and both this member and the leader have an evicting
-   * policy.
-   */
+  /** Whether eviction is enabled: there is a limit, and this member and the leader agree that it covers a database that evicts. */
   get isOn(): boolean {
-    const { eviction } = this.#replica.store;
-    const evicts =
-      eviction.policy !== undefined && (this.leaderEvicts === true || this.#leadsWithCurrentPolicy);
-    const { maxmemoryBytes, isMaxmemoryDefault } = this.#settings;
-    return this.#isOpen && maxmemoryBytes > 0 && evicts && (!isMaxmemoryDefault || this.wasWithinDefault);
+    const { limitBytes, isContainerDefault } = this.#budget;
+    if (!this.#isOpen || limitBytes === 0 || this.#evictedDatabases.size === 0) return false;
+    return !isContainerDefault || this.wasWithinDefault;
   }
 
   /**
@@ -120,9 +122,11 @@ export class Evictor {
    * evicts. Writes are not rejected with OOM meanwhile, because a full cache is always at its limit.
    */
   get awaitsLeader(): boolean {
-    if (this.leaderEvicts !== undefined || this.#replica.store.eviction.policy === undefined) return false;
-    if (this.isCatchingUp) return true;
-    return this.#leaderKnownMs === undefined || this.#clock.monotonicMs() - this.#leaderKnownMs < policyMsMax;
+    const { evicts, isCatchingUp, knownSinceMs } = this.#parts.leader;
+    if (evicts !== undefined || this.#ownDatabases.size === 0) return false;
+    return (
+      isCatchingUp || knownSinceMs === undefined || this.#clock.monotonicMs() - knownSinceMs < policyMsMax
+    );
   }
 
   /** Whether writes are refused because the data is over the limit and no key can be evicted. */
@@ -221,18 +225,18 @@ export class Evictor {
     if (this.#growthTicks > 0) this.#growthTicks--;
     this.#isAfterGrowth = this.isEvictingAfterGrowth;
     if (this.awaitsLeader && this.#replica.availability.hasLeader)
-      this.#leaderKnownMs ??= this.#clock.monotonicMs();
+      this.#parts.leader.knownSinceMs ??= this.#clock.monotonicMs();
     if (!this.#replica.availability.hasData) return;
     const { eviction } = this.#replica.store;
     if (!this.isOn) {
-      if (eviction.accesses.kind === undefined) this.#reportTouches();
+      if (!eviction.accesses.isTracking && this.#budget.db === undefined) this.#reportTouches();
       return;
     }
     const { status } = this.#replica;
     this.#members = Math.max(1, status?.configuration.members.length ?? 1);
     this.#creditBytes = 0;
     this.#backlogBytes = Math.max(0, Math.min(this.#backlogBytes, this.#overBytes));
-    this.#updatePressure();
+    this.#parts.budget.updatePressure();
     if (!this.#replica.availability.hasLeader) return;
     const queue = this.#queue;
     // After a failure, an empty command probes whether the log accepts commands again.
@@ -258,34 +262,34 @@ export class Evictor {
   }
 
   /**
-   * Whether this member is the leader and its eviction policy is up to date. A new leader may still have
-   * settings to apply from its log, but a single-member cluster has applied them all before it serves.
+   * The databases from which this member may evict keys. A leader decides alone once its policies are up to date. A new one
+   * may still have settings to apply from its log, but a single-member cluster has applied them all before it serves.
    */
-  get #leadsWithCurrentPolicy(): boolean {
-    const replica = this.#replica;
-    return replica.leads && (!this.isCatchingUp || replica.status?.configuration.members.length === 1);
+  get #evictedDatabases(): ReadonlySet<number> {
+    const [own, agreed] = [this.#ownDatabases, this.#agreedDatabases];
+    if (own.size === agreed.size || !this.#replica.leads) return agreed;
+    const isCurrent =
+      !this.#parts.leader.isCatchingUp || this.#replica.status?.configuration.members.length === 1;
+    return isCurrent ? own : agreed;
   }
 
-  /** The bytes by which the data exceeds maxmemory. */
+  /** The bytes by which the data exceeds the limit. */
   get #overBytes(): number {
-    return this.#budget.assess().countedBytes - this.#settings.maxmemoryBytes;
+    return this.#budget.assess().countedBytes - this.#budget.limitBytes;
   }
 
   get #windowBytes(): number {
-    return (this.#settings.maxmemoryBytes * limits.cacheWritesShare) / Math.max(2, this.#members);
+    return (this.#budget.limitBytes * limits.cacheWritesShare) / Math.max(2, this.#members);
   }
 
   get #isFarOver(): boolean {
     return this.#overBytes > this.#backlogBytes + this.#windowBytes;
   }
 
-  #updatePressure(): void {
-    updatePressure(this.#replica.store.eviction, this.#settings.maxmemoryBytes, this.#budget);
-  }
-
   /** Evicts enough for the writes in flight plus some headroom, and stores the headroom in `#creditBytes`. */
   #evictForWrites(): void {
-    this.#trimHistory(this.#budget.reclaim("headroomBytes"));
+    this.#budget.reclaim("headroomBytes");
+    this.#trimHistory();
     const { pendingWriteBytes, evictingBytes } = this.#queue;
     const deficitBytes = this.#overBytes + Math.min(pendingWriteBytes, this.#windowBytes) - evictingBytes;
     const freedBytes = deficitBytes > 0 ? this.#evict(deficitBytes) : 0;
@@ -297,9 +301,10 @@ export class Evictor {
    * Trims the change history, because evictions and overwrites can fill it faster than the leader's periodic
    * trimming.
    */
-  #trimHistory({ overdueBytes }: Assessment): void {
-    if (overdueBytes === 0) return;
-    for (const compaction of this.#budget.overdueChanges()) this.#queue.compact(compaction);
+  #trimHistory(): void {
+    const { budget } = this.#parts;
+    if (budget.assess().overdueBytes === 0) return;
+    for (const compaction of budget.overdueChanges()) this.#queue.compact(compaction);
   }
 
   /** Runs one bounded eviction step toward freeing `bytes`. Returns the total size of the keys chosen. */
@@ -311,10 +316,13 @@ export class Evictor {
     // empty the cache.
     if (eviction.hasGarbage) eviction.tidy();
     if (eviction.hasGarbage) return 0;
-    this.#updatePressure();
+    this.#parts.budget.updatePressure();
     const wanted = Math.min(bytes + this.#windowBytes / 4, this.#windowBytes, stepBytesMax);
-    const victims = eviction.choose(wanted, limits.evictedPerCommand, this.#queue.goingKeys);
-    for (const each of victims) this.#queue.evict(each, eviction.policy?.isVolatile === true);
+    const databases = this.#evictedDatabases;
+    const victims = eviction.choose(wanted, limits.evictedPerCommand, this.#queue.goingKeys, (db) =>
+      databases.has(db),
+    );
+    for (const each of victims) this.#queue.evict(each);
     const freedBytes = victims.reduce((sum, each) => sum + each.bytes, 0);
     this.#isExhausted = victims.length === 0 && eviction.isExhausted;
     this.#backlogBytes = Math.max(0, this.#backlogBytes - freedBytes / 2);
@@ -355,7 +363,7 @@ export class Evictor {
     const shouldEvict = isResponsible || this.#held.size > 0 || this.#hasWaitingQuery;
     this.#hasWaitingQuery = false;
     if (shouldEvict && deficitBytes > 0 && queue.evictingBytes < this.#windowBytes && !queue.isFull) {
-      this.#trimHistory(this.#budget.assess());
+      this.#trimHistory();
       // If all candidates are in flight, their replies schedule the next step.
       const isWaiting = this.#evict(deficitBytes) === 0 && queue.evictingBytes > 0;
       if (!this.#isExhausted && !isWaiting) this.#scheduleStep();
@@ -372,18 +380,9 @@ export class Evictor {
       this.#step();
     });
   }
-
-  #applySettings(): void {
-    const { eviction } = this.#replica.store;
-    const { maxmemoryPolicy, maxmemorySamples, lfuLogFactor, lfuDecayMinutes } = this.#settings;
-    eviction.samples = maxmemorySamples;
-    eviction.accesses.isConfigured = true;
-    eviction.accesses.logFactor = lfuLogFactor;
-    eviction.accesses.decayMinutes = lfuDecayMinutes;
-    eviction.setPolicy(maxmemoryPolicy);
-  }
 }
 
+const allDatabases: readonly number[] = Array.from({ length: limits.databasesMax }, (_, db) => db);
 /** Estimated per-record overhead (header and index entry), added to the size of each request. */
 const recordOverheadBytes = 16;
 /**

@@ -1,17 +1,14 @@
 import type { Room } from "../../engine/state/indexes/indexes.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Replica } from "../../replica/contract.ts";
-import type { Settings } from "../../settings/settings.ts";
-import type { MemoryBudget } from "./budget.ts";
-import type { Evictor } from "./evictor.ts";
+import type { MemoryLimit } from "./limit.ts";
+import type { MemoryLimits } from "./limits.ts";
 import { indexMarginShare } from "./margins.ts";
 
 interface Parts {
   readonly replica: Replica;
   readonly clock: Clock;
-  readonly settings: Pick<Settings, "maxmemoryBytes">;
-  readonly budget: Pick<MemoryBudget, "assess" | "reclaim">;
-  readonly evictor: Pick<Evictor, "evictsForBuild">;
+  readonly memory: Pick<MemoryLimits, "total" | "of">;
 }
 
 /** Tells search indexes how much they may grow. It frees nothing itself, so it can be asked during a command. */
@@ -26,15 +23,20 @@ export class IndexRoom implements Room {
   }
 
   freeBytes(): number {
-    const { settings, budget } = this.#parts;
-    if (settings.maxmemoryBytes === 0) return Number.POSITIVE_INFINITY;
-    return budget.assess().availableBytes + this.#marginBytes;
+    const { memory } = this.#parts;
+    return Math.min(freeBytesIn(memory.total), freeBytesIn(memory.of(0)));
   }
 
   awaitsRelease(isForQuery: boolean): boolean {
-    const { settings, budget, evictor, clock, replica } = this.#parts;
-    if (evictor.evictsForBuild(isForQuery)) return true;
-    if (this.freeBytes() >= 0 || budget.assess().countedBytes > settings.maxmemoryBytes + this.#marginBytes) {
+    const { memory, clock, replica } = this.#parts;
+    const { total } = memory;
+    if (total.evictor.evictsForBuild(isForQuery) || memory.of(0)?.evictor.evictsForBuild(isForQuery))
+      return true;
+    const { budget } = total;
+    if (
+      freeBytesIn(total) >= 0 ||
+      budget.assess().countedBytes > budget.limitBytes * (1 + indexMarginShare)
+    ) {
       this.#isStuck = false;
       return false;
     }
@@ -43,12 +45,14 @@ export class IndexRoom implements Room {
     return !this.#isStuck || replica.persistence?.isSaving === true;
   }
 
-  get #marginBytes(): number {
-    return this.#parts.settings.maxmemoryBytes * indexMarginShare;
-  }
-
   #reclaim(): void {
+    const { budget } = this.#parts.memory.total;
     this.#isScheduled = false;
-    this.#isStuck = this.#parts.budget.reclaim("headroomBytes").availableBytes < -this.#marginBytes;
+    this.#isStuck = budget.reclaim("headroomBytes").availableBytes < -budget.limitBytes * indexMarginShare;
   }
+}
+
+function freeBytesIn(limit: MemoryLimit | undefined): number {
+  if (limit === undefined || limit.budget.limitBytes === 0) return Number.POSITIVE_INFINITY;
+  return limit.budget.assess().availableBytes + limit.budget.limitBytes * indexMarginShare;
 }

@@ -1,10 +1,7 @@
-import { limits } from "../../base/limits.ts";
 import { releaseScratch } from "../../base/memory/scratch.ts";
-import type { Eviction } from "../../engine/state/eviction/eviction.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Heap } from "../../platform/process.ts";
 import type { Replica } from "../../replica/contract.ts";
-import { type Assessment, nearlyFullShare } from "./assess.ts";
 
 /**
  * Returns the memory of deleted data to the system. That takes a garbage collection, which V8 does not start
@@ -71,18 +68,6 @@ export class Releaser {
   }
 }
 
-/** Makes the engine release the memory of deleted data sooner, from when the store is nearly full until it is half empty. */
-export function updatePressure(
-  eviction: Eviction,
-  maxmemoryBytes: number,
-  budget: { assess(): Assessment },
-): void {
-  const share = maxmemoryBytes === 0 ? 0 : budget.assess().residentBytes / maxmemoryBytes;
-  eviction.isTight = share > (eviction.isTight ? relaxedShare : nearlyFullShare);
-  if (share > 1 + limits.cacheWritesShare) eviction.dropSpares();
-}
-
-const relaxedShare = 0.5;
 /** The most steps for which INFO waits until deleted collections are freed. They free 400 MB in about 20 ms. */
 const garbageStepsMax = 100;
 /** A collection blocks the node for tens of milliseconds, so it runs rarely, and only for a noticeable amount. */

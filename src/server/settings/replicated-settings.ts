@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import { KvorumError } from "../../base/errors.ts";
 import { noEviction } from "../../engine/state/eviction/policy.ts";
 import { hasLegacySplit } from "../../engine/state/shard/shard-state.ts";
@@ -5,6 +6,7 @@ import type { StoredSetting } from "../../engine/state/stored-settings.ts";
 import { encodingSizeKeys } from "../../engine/structures/encoding-sizes.ts";
 import type { Clock } from "../../platform/clock.ts";
 import { catchUp } from "../../replica/caller.ts";
+import { type DatabaseLimit, databaseLimits, mayEvict } from "../../settings/database-limits.ts";
 import { Invalid } from "../../settings/definition.ts";
 import type { SettingChanges } from "../../settings/settings.ts";
 import {
@@ -15,13 +17,13 @@ import {
   settings,
   settingWithKey,
 } from "../../settings/table.ts";
-import type { Evictor } from "../memory/evictor.ts";
+import type { MemoryLimits } from "../memory/limits.ts";
 import { DefaultMaxmemory, type DefaultMaxmemoryParts } from "./default-maxmemory.ts";
 import type { EtcdDatabase } from "./etcd-database.ts";
 import { SettingsWriter, type SettingTexts } from "./settings-writer.ts";
 
 export interface ReplicatedSettingsParts extends DefaultMaxmemoryParts {
-  readonly evictor: Pick<Evictor, "leaderEvicts" | "isCatchingUp" | "wasWithinDefault" | "reconfigure">;
+  readonly memory: Pick<MemoryLimits, "leader" | "reconfigure">;
   readonly etcdDatabase: Pick<EtcdDatabase, "refresh">;
   readonly clock: Clock;
   /** See `SharedState.spreadSettings`. */
@@ -40,6 +42,7 @@ export const clusterSettings: readonly Setting[] = settings
 const cacheSettings = sections.get("Memory")!.filter(({ scope }) => scope === "cluster");
 const limit = settingWithKey("maxmemoryBytes");
 const policy = settingWithKey("maxmemoryPolicy");
+const databases = settingWithKey("maxmemoryDatabases");
 /**
  * The settings that can delete keys, each with the row that holds the value last given to CONFIG SET. In a cluster
  * that 0.2.0 has split, any other value may be meant for one shard, and is not copied.
@@ -52,6 +55,8 @@ export const confirmationRows: ReadonlyMap<Setting, string> = new Map(
  * leader's own `maxmemory-policy` disagrees with the stored one.
  */
 const leaderEvictsRow = "leader-evicts";
+/** The same for `maxmemory-databases`: the row has the leader's value. */
+const leaderDatabasesRow = "leader maxmemory-databases";
 
 /**
  * Keeps the settings of scope `cluster` equal on all members by storing them in the log as name-value records
@@ -69,6 +74,8 @@ export class ReplicatedSettings {
   readonly #replacedAtMs = new Map<Setting, number>();
   /** The last line that was logged about each setting. */
   readonly #logged = new Map<Setting, string>();
+  /** The `#storedLeaderPolicy` from which `MemoryLimits.leader` was derived. */
+  #leaderPolicy: PolicyReport | undefined;
   #isReadInFlight = false;
 
   constructor(parts: ReplicatedSettingsParts) {
@@ -91,16 +98,22 @@ export class ReplicatedSettings {
   set(changes: SettingChanges, isCurrent: boolean): Promise<void> | undefined {
     const { settings: current, replica } = this.#parts;
     // While a change of the policy is uncommitted, the other members may still evict.
-    const wasEvicting = this.#evicts || this.#writer.isPending(policy.name);
+    const wasEvicting =
+      mayEvict(current) || [policy, databases].some(({ name }) => this.#writer.isPending(name));
     current.update(changes);
     if (!this.#isShared) return undefined;
     const named = clusterSettings.filter(({ key }) => key in changes);
-    const namedCache = named.filter((setting) => cacheSettings.includes(setting));
-    const shared = named.filter((setting) => !cacheSettings.includes(setting));
-    if (namedCache.length > 0 && (wasEvicting || this.#evicts)) {
+    const namedCache = named.filter((setting) => cacheSettings.includes(setting) && setting !== databases);
+    const shared = named.filter((setting) => !namedCache.includes(setting));
+    if ((namedCache.length > 0 || named.includes(databases)) && (wasEvicting || mayEvict(current))) {
       // A member without a limit must not remove one that was set on another member.
-      const hasLimit = named.includes(limit) || this.#explicitLimit > 0;
-      shared.push(...cacheSettings.filter((setting) => setting !== limit || hasLimit));
+      const isUnset = (setting: Setting): boolean =>
+        setting === limit
+          ? this.#explicitLimit === 0
+          : setting === databases && !current.maxmemoryDatabases.length;
+      shared.push(
+        ...cacheSettings.filter((one) => !shared.includes(one) && (named.includes(one) || !isUnset(one))),
+      );
     } else if (replica.store.shard.isSharded) {
       // Other members execute most writes of this node's clients, so its own limit would not restrict them.
       shared.push(...namedCache);
@@ -144,7 +157,7 @@ export class ReplicatedSettings {
     if (replica.availability.isCaughtUp) this.defaultLimit.record();
     for (const setting of clusterSettings) this.#recordPrecedence(setting);
     this.#offerLimit();
-    if (replica.leads && replica.availability.isCaughtUp) this.#recordLeaderEvicts();
+    if (replica.leads && replica.availability.isCaughtUp) this.#recordLeaderPolicy();
     this.#writer.flush();
   }
 
@@ -158,10 +171,6 @@ export class ReplicatedSettings {
   get #isShared(): boolean {
     const { persistence, store } = this.#parts.replica;
     return persistence !== undefined || store.shard.isSharded;
-  }
-
-  get #evicts(): boolean {
-    return this.#parts.settings.maxmemoryPolicy !== noEviction;
   }
 
   /** Makes one attempt to catch up with the leader through a linearizable read. `tick` retries on failure. */
@@ -203,13 +212,13 @@ export class ReplicatedSettings {
         continue;
       }
       const value = setting.type.parse(isOverridden ? this.#configuredText(setting) : stored.value, "config");
-      const isSame = value === current[setting.key] && !(setting === limit && current.isMaxmemoryDefault);
+      const isSame =
+        isDeepStrictEqual(value, current[setting.key]) && !(setting === limit && current.isMaxmemoryDefault);
       if (!(value instanceof Invalid) && !isSame) changes[setting.key] = value;
     }
     if (Object.keys(changes).length > 0) current.update(changes);
     if (replica.persistence === undefined) return;
-    if (replica.availability.isCaughtUp) this.#setLeaderEvicts(this.#storedLeaderEvicts ?? false);
-    else this.#setLeaderEvicts(undefined, true);
+    this.#followLeader(replica.availability.isCaughtUp ? this.#storedLeaderPolicy : undefined);
   }
 
   /**
@@ -279,38 +288,52 @@ export class ReplicatedSettings {
   #offerLimit(): void {
     const maxmemoryBytes = this.#explicitLimit;
     const stored = this.#settledRow(policy);
-    if (stored === undefined || stored.value === noEviction || maxmemoryBytes === 0) return;
+    if (stored === undefined || maxmemoryBytes === 0) return;
+    const maxmemoryDatabases = parseDatabases(this.#settledRow(databases)?.value);
+    if (!mayEvict({ maxmemoryPolicy: stored.value, maxmemoryDatabases })) return;
     if (this.#writer.changedAtMs(limit.name) < stored.changedAtMs)
       this.#writer.defer({ [limit.name]: textOf(limit, maxmemoryBytes) }, stored.changedAtMs);
   }
 
-  /**
-   * Whether the leader evicts, according to the stored policy or the leader's own report, whichever is newer.
-   */
-  get #storedLeaderEvicts(): boolean | undefined {
+  /** The policies of the leader, each according to the stored setting or the leader's own report, whichever is newer. */
+  get #storedLeaderPolicy(): PolicyReport {
     const rows = this.#parts.replica.store.settings;
-    const [stored, reported] = [rows.get(policy.name), rows.get(leaderEvictsRow)];
-    if (reported !== undefined && reported.changedAtMs > (stored?.changedAtMs ?? -1))
-      return reported.value === "yes";
-    return stored && stored.value !== noEviction;
+    const newer = ({ name }: Setting, row: string): string | undefined => {
+      const [stored, reported] = [rows.get(name), rows.get(row)];
+      return ((reported?.changedAtMs ?? -1) > (stored?.changedAtMs ?? -1) ? reported : stored)?.value;
+    };
+    const word = newer(policy, leaderEvictsRow) ?? noEviction;
+    return {
+      evicts: word !== noEviction && word !== "no",
+      databases: newer(databases, leaderDatabasesRow) ?? "",
+    };
   }
 
-  #recordLeaderEvicts(): void {
-    const names = [policy.name, leaderEvictsRow];
-    if (
-      names.some((name) => this.#writer.isPending(name)) ||
-      this.#evicts === (this.#storedLeaderEvicts ?? false)
-    )
-      return;
-    this.#writer.defer({ [leaderEvictsRow]: this.#evicts ? "yes" : "no" }, this.#timeAfter(names));
+  #recordLeaderPolicy(): void {
+    const names = [policy.name, leaderEvictsRow, databases.name, leaderDatabasesRow];
+    if (names.some((name) => this.#writer.isPending(name))) return;
+    const { maxmemoryPolicy, maxmemoryDatabases } = this.#parts.settings;
+    const [evicts, text] = [maxmemoryPolicy !== noEviction, textOf(databases, maxmemoryDatabases)];
+    const stored = this.#storedLeaderPolicy;
+    const rows = {
+      ...(evicts !== stored.evicts && { [leaderEvictsRow]: evicts ? "yes" : "no" }),
+      ...(text !== stored.databases && { [leaderDatabasesRow]: text }),
+    };
+    if (Object.keys(rows).length > 0) this.#writer.defer(rows, this.#timeAfter(names));
   }
 
-  #setLeaderEvicts(evicts: boolean | undefined, isCatchingUp = false): void {
-    const { evictor } = this.#parts;
-    if (evictor.leaderEvicts === evicts && evictor.isCatchingUp === isCatchingUp) return;
-    evictor.isCatchingUp = isCatchingUp;
-    evictor.leaderEvicts = evicts;
-    evictor.reconfigure();
+  /** Tells the evictors from which databases the leader evicts. `report` is undefined while this member is catching up. */
+  #followLeader(report: PolicyReport | undefined): void {
+    const { memory } = this.#parts;
+    const isCatchingUp = report === undefined;
+    if (memory.leader.isCatchingUp === isCatchingUp && isDeepStrictEqual(report, this.#leaderPolicy)) return;
+    this.#leaderPolicy = report;
+    const listed = new Map(
+      parseDatabases(report?.databases).map((one) => [one.db, one.policy !== noEviction]),
+    );
+    memory.leader.evicts = report && ((db) => listed.get(db) ?? report.evicts);
+    memory.leader.isCatchingUp = isCatchingUp;
+    memory.reconfigure();
   }
 
   /**
@@ -331,6 +354,17 @@ export class ReplicatedSettings {
   #ownRow(kind: "configured" | "overridden", { name }: Setting): string {
     return `${name} ${kind} ${this.#parts.nodeId}`;
   }
+}
+
+/** The eviction policies of a member: whether `maxmemory-policy` evicts, and the text of `maxmemory-databases`. */
+interface PolicyReport {
+  readonly evicts: boolean;
+  readonly databases: string;
+}
+
+function parseDatabases(text: string = ""): readonly DatabaseLimit[] {
+  const entries = databaseLimits.parse(text, "config");
+  return entries instanceof Invalid ? [] : entries;
 }
 
 export function textOf(setting: Setting, value: unknown): string {

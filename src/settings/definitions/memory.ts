@@ -1,5 +1,6 @@
 import { limits } from "../../base/limits.ts";
 import { noEviction, policyNames } from "../../engine/state/eviction/policy.ts";
+import { type DatabaseLimit, databaseLimits } from "../database-limits.ts";
 import type { Definition } from "../definition.ts";
 import * as types from "../types.ts";
 
@@ -26,6 +27,13 @@ export class MemorySettings {
     scope: "cluster",
     placeholder: "POLICY",
     help: "which keys to evict above maxmemory, as in Redis: allkeys-lru, allkeys-lfu, volatile-ttl …; noeviction: none",
+  };
+  readonly maxmemoryDatabases: Definition<readonly DatabaseLimit[]> = {
+    name: "maxmemory-databases",
+    type: databaseLimits,
+    default: "",
+    scope: "cluster",
+    help: 'a limit and a policy for single databases, such as "0 0 allkeys-lru 1 512mb noeviction"; a limit of 0: only maxmemory; other databases follow maxmemory-policy',
   };
   readonly maxmemorySamples: Definition<number> = {
     name: "maxmemory-samples",

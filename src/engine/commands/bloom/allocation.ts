@@ -2,6 +2,7 @@ import { limits } from "../../../base/limits.ts";
 import { type FilterLayer, totalOf } from "../../../rdb/bloom/header.ts";
 import { stepsPerBuiltLayer, stepsPerNewChunk } from "../../costs.ts";
 import { refusesMemory } from "../../executor/command-work.ts";
+import { refusesGrowth } from "../../executor/database-limits.ts";
 import type { Execution } from "../../executor/execution.ts";
 import type { Budget, Steps } from "../../executor/long/budget.ts";
 import { runJob } from "../../executor/long/runner.ts";
@@ -22,7 +23,7 @@ export function withNewLayers(
   // A size in proportion to the request was accounted for when the command was admitted.
   if (bytes > requestGrowth(x.args)) {
     const { growthLimit, isInTransaction } = x.state;
-    if (refusesMemory(x, bytes)) return;
+    if (refusesMemory(x, bytes) || refusesGrowth(x, bytes)) return;
     if (!growthLimit.admitLayers(bytes, isLimited(x))) {
       x.out.error(
         `OOM the Bloom filter needs another ${bytes} bytes, which do not fit into 'maxmemory': free memory, raise the limit, or use a smaller filter`,

@@ -183,11 +183,11 @@ test("values that are too large or of an unknown type are rejected with a specif
 test("RESTORE keeps a key's access statistics", () => {
   c.run("SET", "a", "v");
   const dump = dumpOf("a");
-  c.engine.accesses.begin("lru", c.now);
+  c.engine.eviction.setPolicy("allkeys-lru");
   c.run("RESTORE", "a", 0, dump, "REPLACE", "IDLETIME", 1_000);
   assert.equal(c.run("OBJECT", "IDLETIME", "a"), "1000");
   assert.equal(c.run("OBJECT", "IDLETIME", "a"), "1000");
-  c.engine.accesses.begin("lfu", c.now);
+  c.engine.eviction.setPolicy("allkeys-lfu");
   c.run("RESTORE", "a", 0, dump, "REPLACE", "FREQ", 100);
   assert.equal(c.run("OBJECT", "FREQ", "a"), "100");
 });

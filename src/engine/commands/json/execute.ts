@@ -7,11 +7,11 @@ import { Meter } from "../../../json/meter.ts";
 import { Selection } from "../../../json/path/selection.ts";
 import { Printer } from "../../../json/print.ts";
 import { stepsPerReplyElement, stepsPerThrow } from "../../costs.ts";
+import { callWriter } from "../../executor/call-writer.ts";
 import { refusesWork, workMaxOf } from "../../executor/command-work.ts";
 import type { Execution, Handler } from "../../executor/execution.ts";
 import { abortIfOutOfWork } from "../../executor/work.ts";
 import { orMoreMemory } from "../../replicated-limits.ts";
-import { callWriter } from "../../scripts/call-writer.ts";
 
 /** What a JSON command works with. The one instance is reset before and after each command. */
 export class Workspace {

@@ -1,6 +1,7 @@
 import { limits } from "../../../base/limits.ts";
 import { stepsPerChange, stepsPerElement, stepsPerFlush, stepsPerLookup } from "../../costs.ts";
 import { refusesMemory } from "../../executor/command-work.ts";
+import { admitCopy, admitSwap, countFlush } from "../../executor/database-limits.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import type { Steps } from "../../executor/long/budget.ts";
@@ -116,7 +117,7 @@ function copyTrees(x: Execution, source: number, target: Keyspace, finish: typeo
     x.work += count * stepsPerElement;
     bytes = treeBytesOf(keyspace, source, count);
   }
-  if (refusesMemory(x, bytes)) return;
+  if (refusesMemory(x, bytes) || !admitCopy(x, source, target)) return;
   x.work += count * stepsPerElement + bytes;
   if (count > 0 && abortIfOutOfWork(x)) return;
   const trees = new TreeCopy(keyspace, source, target);
@@ -162,6 +163,7 @@ function swapdb(x: Execution): void {
     return;
   }
   if (first !== second) addWork(x, 2 * (stepsToEmpty(x, first) + stepsToEmpty(x, second)));
+  if (!admitSwap(x, first, second)) return;
   if (x.state.databases.swap(first, second)) x.changed = true;
   x.out.ok();
 }
@@ -219,6 +221,7 @@ function clear(x: Execution, db: number): void {
   if (!x.state.databases.clear(db)) return;
   x.changed = true;
   addWork(x, steps);
+  countFlush(x, db);
 }
 
 /**

@@ -32,7 +32,7 @@ function evict(x: Execution): void {
     removed++;
   }
   if (!state.isInTransaction) for (let i = 0; i < removed * defragStepsPerKey; i++) keyspace.defragment();
-  state.evictedKeys += removed;
+  state.eviction.evictedKeys[x.db]! += removed;
   x.out.integer(removed);
 }
 

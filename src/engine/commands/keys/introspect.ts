@@ -68,7 +68,7 @@ function freq(x: Execution): void {
   const { accesses } = x.state;
   const handle = inspectKey(x, 2);
   if (handle === 0) x.out.null();
-  else if (accesses.kind !== "lfu" || x.state.isInTransaction) x.out.error(notTracked);
+  else if (accesses.kindOf(x.db) !== "lfu" || x.state.isInTransaction) x.out.error(notTracked);
   else x.out.integer(accesses.frequency(x.keyspace, x.keyspace.hashOf(handle), x.now));
 }
 
@@ -83,17 +83,17 @@ const notTracked =
  */
 function idletime(x: Execution): void {
   const { accesses, writeTimes } = x.state;
+  const kind = accesses.kindOf(x.db);
   const handle = inspectKey(x, 2);
   if (handle === 0) x.out.null();
   else if (x.state.isInTransaction && !x.out.isForClient) x.out.integer(0);
-  else if (accesses.kind === "lfu") x.out.error(isTracked);
-  else if (!x.maySlice && !x.out.isForClient && accesses.kind !== "lru" && accesses.hasPeers())
-    x.out.integer(0);
+  else if (kind === "lfu") x.out.error(isTracked);
+  else if (!x.maySlice && !x.out.isForClient && kind !== "lru" && accesses.hasPeers()) x.out.integer(0);
   else {
     const hash = x.keyspace.hashOf(handle);
     const writtenMs = writeTimes.timeOf(modifiedOf(x.keyspace.arena, handle), x.now);
     const idleMs =
-      accesses.kind === "lru"
+      kind === "lru"
         ? accesses.idleMs(x.keyspace, hash, x.now)
         : x.now - Math.max(writtenMs, accesses.knownSinceMs, accesses.lastReadMs(x.keyspace, hash, x.now));
     x.out.integer(Math.floor(Math.max(0, idleMs) / 1000));

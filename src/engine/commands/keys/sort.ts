@@ -1,13 +1,13 @@
 import { limits } from "../../../base/limits.ts";
 import { parseTextDouble } from "../../../base/math/parse-double.ts";
 import { stepsPerElement, stepsPerSortedElement } from "../../costs.ts";
+import { callWriter } from "../../executor/call-writer.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution, Handler } from "../../executor/execution.ts";
 import { type Budget, forEachIndex, type Steps } from "../../executor/long/budget.ts";
 import type { RetryJob } from "../../executor/long/job.ts";
 import { runJob } from "../../executor/long/runner.ts";
 import { orMoreMemory } from "../../replicated-limits.ts";
-import { callWriter } from "../../scripts/call-writer.ts";
 import { kindOf, kinds } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { Elements } from "../../structures/collections/elements.ts";

@@ -23,6 +23,7 @@ export const scriptUserCommands: EngineCommands = {
   "kvorum|exhausted": { run: runAs, since: 9, allocates: "script", event: "none", isTransaction: true },
   "kvorum|nolease": { run: runAs, since: 9, allocates: "script", event: "none", isTransaction: true },
   "kvorum|scriptgrowth": { run: limitGrowth, since: 9, allocates: "none", event: "none" },
+  "kvorum|dbgrowth": { run: limitDatabases, since: 13, allocates: "none", event: "none" },
   "kvorum|subscribers": { run: setSubscribers, since: 9, allocates: "elements", event: "none" },
 };
 
@@ -44,6 +45,12 @@ function limitGrowth({ args, state, out }: Execution): void {
     Number(args.text(3)),
     Number(args.text(args.count > 4 ? 4 : 2)),
   );
+  out.ok();
+}
+
+/** KVORUM DBGROWTH number …: the same for the limits of single databases. See `DatabaseGrowth.encode`. */
+function limitDatabases({ args, state, out }: Execution): void {
+  state.growthLimit.databases.set(Array.from({ length: args.count - 2 }, (_, i) => Number(args.text(i + 2))));
   out.ok();
 }
 

@@ -1,8 +1,8 @@
 import type { Int64 } from "../../../base/int64.ts";
 import { limits } from "../../../base/limits.ts";
+import { callWriter } from "../../executor/call-writer.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { orMoreMemory } from "../../replicated-limits.ts";
-import { callWriter } from "../../scripts/call-writer.ts";
 import { bytesOf, valueLength, valueStart, viewOfPage } from "../../storage/memory/record.ts";
 import { isChunked, stringLength } from "../../storage/trees/head.ts";
 import type { Span } from "../../storage/trees/item.ts";

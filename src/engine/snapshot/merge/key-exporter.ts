@@ -80,9 +80,10 @@ export class KeyExporter {
 
   #writeAccess(handle: number): void {
     const { accesses, now } = this.#state;
-    if (accesses.kind === undefined) return;
+    const kind = accesses.kindOf(this.#keyspace.db);
+    if (kind === undefined) return;
     const hash = this.#keyspace.hashOf(handle);
-    const isLfu = accesses.kind === "lfu";
+    const isLfu = kind === "lfu";
     const value = isLfu
       ? accesses.frequency(this.#keyspace, hash, now)
       : Math.max(0, accesses.idleMs(this.#keyspace, hash, now)) / idleUnitMs;

@@ -22,6 +22,8 @@ import { lastUnmarkedRevision, mayBeEtcdKey } from "./unmarked-keys.ts";
 /** The keys chosen for eviction in one database. */
 export interface Victims {
   readonly db: number;
+  /** Whether a key must be kept if it loses its TTL in the meantime. */
+  readonly isVolatile: boolean;
   readonly keys: Buffer[];
   /** Identifies each key for the `pending` argument of `Eviction.choose`. */
   readonly ids: number[];
@@ -34,7 +36,8 @@ export interface Victims {
  * the log, so that all members remove the same keys.
  */
 export class Eviction {
-  policy: EvictionPolicy | undefined;
+  /** The number of keys that each database has lost since startup. */
+  readonly evictedKeys: Float64Array = new Float64Array(limits.databasesMax);
   /** The number of keys sampled per evicted key: Redis' maxmemory-samples. */
   samples = 5;
   /** Whether the last `choose` proved that no key is evictable. An empty result alone may mean that the search is not finished. */
@@ -46,6 +49,7 @@ export class Eviction {
   servesEtcd: () => boolean = () => false;
   readonly accesses: Accesses;
   readonly #state: State;
+  #policies: readonly (EvictionPolicy | undefined)[] = [];
   #seed = 1;
 
   constructor(state: State, accesses: Accesses) {
@@ -58,14 +62,26 @@ export class Eviction {
     return this.#state.keyspaces[db];
   }
 
-  /** Sets the policy by its name in `maxmemory-policy`. */
-  setPolicy(name: string): void {
-    this.policy = policyNamed(name);
-    const by = this.policy?.by;
-    const kind = by === "lru" || by === "lfu" ? by : undefined;
-    if (kind === this.accesses.kind) return;
-    for (const { uses } of this.#state.keyspaces) uses.forgetUses();
-    this.accesses.begin(kind, this.#state.now);
+  /** Sets the policy of the listed `databases`, and that of all others. */
+  setPolicy(name: string, databases: readonly { readonly db: number; readonly policy: string }[] = []): void {
+    const policies = new Array<EvictionPolicy | undefined>(limits.databasesMax).fill(policyNamed(name));
+    for (const { db, policy } of databases) policies[db] = policyNamed(policy);
+    this.#policies = policies;
+    const kinds = policies.map((one) => (one?.by === "lru" || one?.by === "lfu" ? one.by : undefined));
+    this.accesses.track(kinds, this.#state.keyspaces, this.#state.now);
+  }
+
+  /** Returns undefined if the keys of the database are never evicted. */
+  policyOf(db: number): EvictionPolicy | undefined {
+    return this.#state.isReservedForEtcd(db) ? undefined : this.#policies[db];
+  }
+
+  /** Estimates the fraction of a database's keys that its policy may evict. */
+  evictableShareOf(db: number): number {
+    const policy = this.policyOf(db);
+    const keyspace = this.#state.keyspaces[db];
+    if (policy === undefined || keyspace === undefined) return 0;
+    return policy.isVolatile ? keyspace.deadlines.size / Math.max(1, keyspace.records) : 1;
   }
 
   /** The resident bytes that hold no current data, except in a reserved etcd database: fragmentation, and data retained only for a snapshot or a read. */
@@ -161,20 +177,58 @@ export class Eviction {
   }
 
   /**
-   * Samples keys and returns the best eviction candidates: at most `maxKeys` keys, which free about `bytes`
-   * together. Skips the keys in `pending`, whose eviction is in flight. If the result is empty, check `isExhausted`.
+   * Samples the keys of the databases that `includes` accepts, and returns the best eviction candidates: at most `maxKeys`
+   * keys, which free about `bytes` together. Skips the keys in `pending`, whose eviction is in flight. If the result is
+   * empty, check `isExhausted`.
    */
-  choose(bytes: number, maxKeys: number, pending: ReadonlySet<number> = new Set()): Victims[] {
-    const { policy } = this;
+  choose(
+    bytes: number,
+    maxKeys: number,
+    pending: ReadonlySet<number> = new Set(),
+    includes: (db: number) => boolean = () => true,
+  ): Victims[] {
     this.isExhausted = true;
-    if (policy === undefined) return [];
-    const { revision, etcdDatabase, etcdKeyspace } = this.#state;
     // Vary the seed, since members with the same random sequence would choose the same keys.
-    this.#seed ^= Math.imul(revision, 0x9e3779b1) ^ bytes;
-    const keyspaces = this.#state.keyspaces.filter(({ db }) => !this.#state.isReservedForEtcd(db));
+    this.#seed ^= Math.imul(this.#state.revision, 0x9e3779b1) ^ bytes;
+    for (const group of this.#groups(includes)) {
+      const victims = this.#chooseIn(group, bytes, maxKeys, pending);
+      if (victims.length > 0) return victims;
+    }
+    return [];
+  }
+
+  /**
+   * Groups the databases that can lose keys by their policy, because the keys of different policies cannot be ranked
+   * against each other. The order is random, and a group comes first in proportion to its evictable memory.
+   */
+  #groups(includes: (db: number) => boolean): Group[] {
+    const groups: Group[] = [];
+    for (const keyspace of this.#state.keyspaces) {
+      const policy = keyspace.records > 0 && includes(keyspace.db) ? this.policyOf(keyspace.db) : undefined;
+      if (policy === undefined) continue;
+      let group = groups.find((one) => one.policy === policy);
+      if (group === undefined) {
+        group = { policy, keyspaces: [], weight: 0 };
+        groups.push(group);
+      }
+      group.keyspaces.push(keyspace);
+      group.weight += keyspace.usedBytes * this.evictableShareOf(keyspace.db);
+    }
+    if (groups.length < 2) return groups;
+    let left = this.#random(groups.reduce((sum, { weight }) => sum + weight, 0));
+    let first = 0;
+    while (first < groups.length && left >= groups[first]!.weight) left -= groups[first++]!.weight;
+    return [...groups.slice(first), ...groups.slice(0, first)];
+  }
+
+  #chooseIn(
+    { policy, keyspaces }: Group,
+    bytes: number,
+    maxKeys: number,
+    pending: ReadonlySet<number>,
+  ): Victims[] {
     const records = keyspaces.reduce((sum, keyspace) => sum + keyspace.records, 0);
-    const recordBytes = this.#state.recordBytes - (etcdDatabase === 0 ? 0 : etcdKeyspace.usedBytes);
-    if (records === 0) return [];
+    const recordBytes = keyspaces.reduce((sum, keyspace) => sum + keyspace.usedBytes, 0);
     const perKey = this.samples * samplesFactor;
     const needed = Math.ceil(bytes / (recordBytes / records + entryBytes));
     const count = Math.min(needed, maxKeys, Math.floor(limits.evictionCandidatesMax / perKey));
@@ -185,7 +239,7 @@ export class Eviction {
       if (left <= 0) break;
       const { arena, db } = keyspace;
       const size = recordLength(arena, handle) + treeBytesOf(keyspace, handle) + entryBytes;
-      const victims = chosen.get(db) ?? { db, keys: [], ids: [], bytes: 0 };
+      const victims = chosen.get(db) ?? { db, isVolatile: policy.isVolatile, keys: [], ids: [], bytes: 0 };
       chosen.set(db, victims);
       const start = keyStart(arena, handle);
       victims.keys.push(
@@ -239,7 +293,7 @@ export class Eviction {
       keyspace.candidates = new CandidateSet(keyspace, name, allows);
       keyspace.candidates.scan();
     }
-    this.isExhausted =
+    this.isExhausted &&=
       populationOf(keyspaces, policy) === 0 &&
       keyspaces.every(({ candidates }) => candidates?.isComplete !== false);
     return found;
@@ -282,6 +336,14 @@ export class Eviction {
     mixed = Math.imul(mixed, 0x85ebca6b);
     return Math.floor((((mixed ^ (mixed >>> 13)) >>> 0) / 2 ** 32) * below);
   }
+}
+
+/** Databases with the same policy. */
+interface Group {
+  readonly policy: EvictionPolicy;
+  readonly keyspaces: Keyspace[];
+  /** The approximate bytes that the policy may evict. */
+  weight: number;
 }
 
 /** The criteria for which keys of one database may be evicted. Rules with the same name are equivalent. */

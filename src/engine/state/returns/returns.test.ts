@@ -287,7 +287,7 @@ test("an element does not revive an evicted key", () => {
   const leave = block("BLPOP q 0");
   run("RPUSH q a b");
   run("KVORUM EVICT ALLKEYS q");
-  assert.equal(engine.evictedKeys, 1);
+  assert.equal(engine.eviction.evictedKeys[0], 1);
   leave();
   assert.equal(run("EXISTS q"), "0");
 });

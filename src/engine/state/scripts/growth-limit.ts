@@ -1,10 +1,11 @@
 import { type Tables, tables } from "../tables/tables.ts";
 import { TextRows } from "../tables/text-rows.ts";
+import { DatabaseGrowth } from "./database-growth.ts";
 
 /**
  * Enforces maxmemory for scripts, copies (COPY, SUNIONSTORE …), Bloom filters and XREADGROUP commands that are already in the log.
  * Memory use differs between members, so all of them keep a running total of the bytes that these have added
- * (scripts/added-bytes.ts). A proposer adds its free memory to the total that it has applied, and logs the sum
+ * (types/added-bytes.ts). A proposer adds its free memory to the total that it has applied, and logs the sum
  * as a limit. That covers the entries in flight of all members.
  */
 export class GrowthLimit {
@@ -16,6 +17,7 @@ export class GrowthLimit {
   copiedBytes = 0;
   /** Returns the bytes that `admitLayers` allows without a logged limit. Only a store that has no log may set it. */
   localRoom: () => number = () => Number.POSITIVE_INFINITY;
+  readonly databases: DatabaseGrowth;
   #uncommittedBytes = 0;
   #softBytes = 0;
   #hardBytes = 0;
@@ -28,6 +30,7 @@ export class GrowthLimit {
   constructor(store: Tables, onGrowth: () => void) {
     this.#onGrowth = onGrowth;
     this.#rows = new TextRows(store, tables.scriptGrowth);
+    this.databases = new DatabaseGrowth(this.#rows);
   }
 
   /** Sets the limits on `totalBytes` until the next log entry. `layerBytes` is that for Bloom filters. */
@@ -83,6 +86,7 @@ export class GrowthLimit {
   }
 
   commit(): void {
+    this.databases.commit();
     this.#unmeasuredBytes = 0;
     if (this.#uncommittedBytes === 0) return;
     this.totalBytes += this.#uncommittedBytes;
@@ -92,11 +96,13 @@ export class GrowthLimit {
   }
 
   undo(): void {
+    this.databases.undo();
     this.#unmeasuredBytes = 0;
     this.#uncommittedBytes = 0;
   }
 
   reload(): void {
+    this.databases.reload();
     this.totalBytes = Number(this.#rows.get(""));
   }
 }
@@ -106,3 +112,8 @@ export const overGrowthLimit =
 export const overCopyLimit =
   "OOM concurrent commands have stored more than fits into 'maxmemory': this one has changed nothing. Try again, or send fewer at once";
 export const overMaxmemory = "OOM command not allowed when used memory > 'maxmemory'.";
+
+/** Whether an error is one of those above, or that of a full database. */
+export function isOverLimit(error: string): boolean {
+  return error.startsWith("OOM concurrent ") || error.startsWith("OOM command not allowed ");
+}

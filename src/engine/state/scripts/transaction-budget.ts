@@ -4,7 +4,7 @@ import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { stepsPerCompiledByte, stepsPerGeneratedByte, stepsPerMs } from "../../costs.ts";
 import { limitsOf, orMoreMemory, type ReplicatedLimits } from "../../replicated-limits.ts";
 import { pageBytes } from "../../storage/memory/pages.ts";
-import { overCopyLimit, overGrowthLimit, overMaxmemory } from "./growth-limit.ts";
+import { isOverLimit } from "./growth-limit.ts";
 import { penaltyError, penaltyLimitMs } from "./legacy-script-time.ts";
 import type { ScriptTime } from "./script-time.ts";
 
@@ -216,7 +216,7 @@ export class TransactionBudget {
     const aborted = this.#aborted;
     this.#aborted = undefined;
     // A full store is not the script's fault, and its client must learn of it without delay.
-    if ([overGrowthLimit, overCopyLimit, overMaxmemory].includes(this.error)) return 0;
+    if (isOverLimit(this.error)) return 0;
     const time = this.#time;
     if (time.isLegacy) {
       if (aborted !== undefined) time.penalize(...aborted, this.#now, this.#isRead);

@@ -2,6 +2,7 @@ import type { Arguments } from "../../../protocol/arguments.ts";
 import { categoriesOf } from "../../../protocol/commands/categories.ts";
 import type { Command } from "../../../protocol/commands/definition.ts";
 import { keySpecsOf } from "../../../protocol/commands/keys.ts";
+import { type DatabaseFinder, databaseFinderOf } from "../../../protocol/commands/named-databases.ts";
 import { commands } from "../../../protocol/commands/table.ts";
 import { leaseIdAt } from "./leased-keys.ts";
 import type { AclState } from "./permissions.ts";
@@ -47,22 +48,10 @@ export class AllowedDatabases {
 /** Which databases a command uses. */
 interface Use {
   readonly scope: NonNullable<Command["usesDatabases"]>;
-  /** Returns the positions of the arguments that name a database. */
-  readonly findNamed: ((args: Arguments) => number[]) | undefined;
+  readonly findNamed: DatabaseFinder | undefined;
   /** The position of a lease, whose keys may be in any database. */
   readonly leaseAt: number | undefined;
 }
-
-const namedDatabases: Readonly<Record<string, Use["findNamed"]>> = {
-  select: ({ count }) => (count > 1 ? [1] : []),
-  swapdb: ({ count }) => (count > 2 ? [1, 2] : []),
-  move: ({ count }) => (count > 2 ? [2] : []),
-  copy: (args) => {
-    const positions: number[] = [];
-    for (let at = 3; at + 1 < args.count; at++) if (args.is(at, "db")) positions.push(++at);
-    return positions;
-  },
-};
 
 /** Returns the databases that a command uses, apart from those that its arguments name. */
 export function databaseScopeOf(command: Command): Use["scope"] {
@@ -80,6 +69,6 @@ function leasePositionOf({ reaches, leaseAt, fullName }: Command): number | unde
 
 const uses: readonly Use[] = commands.map((command) => ({
   scope: databaseScopeOf(command),
-  findNamed: namedDatabases[command.fullName],
+  findNamed: databaseFinderOf(command),
   leaseAt: leasePositionOf(command),
 }));

@@ -16,7 +16,7 @@ function someKeys(): { db: number; salt: number; uses: Index } {
 test("a policy set before the time is known distinguishes used from unused keys", () => {
   const accesses = new Accesses();
   const keys = someKeys();
-  accesses.begin("lru", Number.NEGATIVE_INFINITY);
+  accesses.track(["lru"], [], Number.NEGATIVE_INFINITY);
   assert.equal(accesses.idleMs(keys, 1, Number.NEGATIVE_INFINITY), 0);
   accesses.used(keys, 1, startMs);
   accesses.used(keys, 2, startMs);
@@ -31,7 +31,7 @@ test("a policy set before the time is known distinguishes used from unused keys"
 test("a frequency decays with idle minutes, even if the time was unknown at first", () => {
   const accesses = new Accesses();
   const keys = someKeys();
-  accesses.begin("lfu", Number.NEGATIVE_INFINITY);
+  accesses.track(["lfu"], [], Number.NEGATIVE_INFINITY);
   accesses.logFactor = 0;
   for (let i = 0; i < 20; i++) accesses.used(keys, 1, startMs);
   const before = accesses.frequency(keys, 1, startMs);
@@ -58,7 +58,7 @@ for (const kind of ["lru", "lfu"] as const)
   test(`a key that is read continuously is reported to another member: ${kind}`, () => {
     const [reader, other] = [new Accesses(), new Accesses()];
     const [here, there] = [someKeys(), someKeys()];
-    for (const accesses of [reader, other]) accesses.begin(kind, startMs);
+    for (const accesses of [reader, other]) accesses.track([kind], [], startMs);
     reader.isShared = true;
     const endMs = startMs + 10_000;
     for (let nowMs = startMs; nowMs <= endMs; nowMs += 10) {
@@ -114,7 +114,7 @@ test("a read under heavy load is recorded, and leaves other keys idle", () => {
 test("LRU order holds when the cells wrap around after two years", () => {
   const accesses = new Accesses();
   const keys = someKeys();
-  accesses.begin("lru", startMs);
+  accesses.track(["lru"], [], startMs);
   const wrapMs = accesses.epochMs + 16 * 2 ** 32;
   accesses.used(keys, 1, wrapMs - 1_000);
   accesses.used(keys, 2, wrapMs + 1_000);
@@ -125,7 +125,7 @@ test("LFU counters do not decay in a pause, which counts once if an access ends 
   const accesses = new Accesses();
   const keys = someKeys();
   const restartMs = startMs + 3_600_000;
-  accesses.begin("lfu", startMs);
+  accesses.track(["lfu"], [], startMs);
   accesses.brought(keys, 1, -1, 20, startMs);
   accesses.pauseDecay(startMs);
   assert.equal(accesses.frequency(keys, 1, restartMs), 20);
@@ -138,7 +138,7 @@ test("a pause affects only LFU counters, and only the time up to the next access
   const minuteMs = 60_000;
   const coldnessAfter = (kind: "lru" | "lfu", action: (accesses: Accesses) => void): number => {
     const [accesses, keys] = [new Accesses(), someKeys()];
-    accesses.begin(kind, startMs);
+    accesses.track([kind], [], startMs);
     accesses.brought(keys, 1, 0, 20, startMs);
     action(accesses);
     accesses.resumeDecay(startMs + 4 * minuteMs);
@@ -152,7 +152,7 @@ test("a pause affects only LFU counters, and only the time up to the next access
     [13, (accesses) => [pause(accesses), accesses.resumeDecay(startMs + minuteMs)]],
     [13, (accesses) => [pause(accesses), accesses.resumeDecay(startMs)]],
     [11, (accesses) => [pause(accesses), accesses.resumeDecay(startMs + 2 * minuteMs)]],
-    [10, (accesses) => [pause(accesses), accesses.begin("lfu", startMs)]],
+    [10, (accesses) => [pause(accesses), accesses.adopt(0, "lfu", accesses.epochMs)]],
   ] satisfies [number, (accesses: Accesses) => unknown][])
     assert.equal(255 - coldnessAfter("lfu", action), frequency, String(action));
 });

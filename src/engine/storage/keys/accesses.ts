@@ -1,3 +1,4 @@
+import { limits } from "../../../base/limits.ts";
 import { viewOf } from "../../../base/words.ts";
 import { RecentReads } from "./recent-reads.ts";
 
@@ -8,6 +9,9 @@ export interface Uses {
   forgetUses(): void;
 }
 
+/** Which statistics a database keeps for its eviction policy. */
+export type TrackingKind = "lru" | "lfu" | undefined;
+
 /** The parts of a keyspace that access tracking needs. */
 interface Keys {
   readonly db: number;
@@ -17,8 +21,8 @@ interface Keys {
 }
 
 /**
- * Tracks key accesses while an LRU or LFU eviction policy is set. Each key has a 32-bit cell next to its
- * index entry. Cell layout:
+ * Tracks key accesses in the databases that have an LRU or LFU eviction policy. Each key has a 32-bit cell next
+ * to its index entry. Cell layout:
  *
  *     lru   time of the last access, in units of 16 ms
  *     lfu   counter 8 bits | minute of the last access 24 bits
@@ -30,13 +34,11 @@ interface Keys {
  * memory per key. Cells are allocated only for TOUCH, or once OBJECT IDLETIME gets an approximate time.
  */
 export class Accesses {
-  /** What is tracked; undefined if nothing is. */
-  kind: "lru" | "lfu" | undefined;
   /** How slowly the counter of `lfu` grows: Redis' lfu-log-factor. */
   logFactor = 10;
   /** Idle minutes after which the LFU counter is decremented: Redis' lfu-decay-time. */
   decayMinutes = 1;
-  /** Whether `kind` follows a server's settings. In an offline tool it follows the snapshot, whose statistics are then preserved. */
+  /** Whether `kindOf` follows a server's settings. In an offline tool it follows the snapshot, whose statistics are then preserved. */
   isConfigured = false;
 
   /**
@@ -51,6 +53,7 @@ export class Accesses {
   /** The time before which reads are unknown, because a member has restarted or the policy has changed. */
   knownSinceMs: number = Number.NEGATIVE_INFINITY;
 
+  #kinds: readonly TrackingKind[] = untracked;
   /** Allocated at the first read. It no longer changes once `#hasReadCells` is set. */
   #recent: RecentReads | undefined;
   #hasReadCells = false;
@@ -72,15 +75,33 @@ export class Accesses {
   #seed = 0x9e3779b9;
 
   get residentBytes(): number {
-    return this.kind === undefined ? 0 : this.#report.length;
+    return this.isTracking ? this.#report.length : 0;
+  }
+
+  /** Whether any database keeps statistics. */
+  get isTracking(): boolean {
+    return this.#kinds !== untracked;
+  }
+
+  kindOf(db: number): TrackingKind {
+    return this.#kinds[db];
   }
 
   /**
-   * Switches to another kind of tracking, or none; the caller clears the cells. `nowMs` is -Infinity if the
-   * policy is set before the data is loaded.
+   * Sets the kind of tracking for each database. Those whose kind stays the same keep their statistics. `nowMs` is
+   * -Infinity if the policy is set before the data is loaded.
    */
-  begin(kind: "lru" | "lfu" | undefined, nowMs: number): void {
-    this.kind = kind;
+  track(kinds: readonly TrackingKind[], databases: readonly Keys[], nowMs: number): void {
+    const before = this.#kinds;
+    if (kinds.every((kind, db) => kind === before[db])) return;
+    this.#kinds = kinds.some((kind) => kind !== undefined) ? kinds : untracked;
+    const keepsEpoch = kinds.some((kind, db) => kind !== undefined && kind === before[db]);
+    for (const { db, uses } of databases) if (!keepsEpoch || kinds[db] !== before[db]) uses.forgetUses();
+    if (keepsEpoch) this.knownSinceMs = nowMs;
+    else this.#beginEpoch(nowMs);
+  }
+
+  #beginEpoch(nowMs: number): void {
     this.#sinceMs = nowMs - backdateMs;
     this.#reportBytes = 0;
     this.knownSinceMs = nowMs;
@@ -95,10 +116,11 @@ export class Accesses {
     return this.#sinceMs;
   }
 
-  /** Prepares for the cells of a snapshot. Returns false if the policy needs another kind, or none. */
-  adopt(kind: "lru" | "lfu", epochMs: number): boolean {
-    if (this.isConfigured && kind !== this.kind) return false;
-    this.begin(kind, epochMs + backdateMs);
+  /** Prepares for the cells of a database in a snapshot. Returns false if its policy needs another kind, or none. */
+  adopt(db: number, kind: "lru" | "lfu", epochMs: number): boolean {
+    if (this.isConfigured && kind !== this.#kinds[db]) return false;
+    this.#kinds = this.#kinds.with(db, kind);
+    this.#beginEpoch(epochMs + backdateMs);
     return true;
   }
 
@@ -107,7 +129,8 @@ export class Accesses {
    * of the whole cluster and the age of a restored backup, which would otherwise reset all counters.
    */
   pauseDecay(nowMs: number): void {
-    if (this.kind === "lfu" && Number.isFinite(nowMs)) this.#pausedMs = Math.max(nowMs, this.#resumedMs);
+    if (this.#kinds.includes("lfu") && Number.isFinite(nowMs))
+      this.#pausedMs = Math.max(nowMs, this.#resumedMs);
   }
 
   resumeDecay(nowMs: number): void {
@@ -119,7 +142,7 @@ export class Accesses {
 
   /** Records that a command has looked up the key with this hash, under any policy. */
   read(keys: Keys, hash: number, nowMs: number): void {
-    if (this.kind !== undefined) this.used(keys, hash, nowMs);
+    if (this.#kinds[keys.db] !== undefined) this.used(keys, hash, nowMs);
     else if (!this.isMuted) {
       if (nowMs > this.#readMs) {
         this.#readMs = nowMs;
@@ -146,7 +169,7 @@ export class Accesses {
   mergeRead(keys: Keys, hash: number, readMs: number, nowMs: number): void {
     if (readMs <= this.lastReadMs(keys, hash, nowMs)) return;
     const cell = this.#step(Math.min(readMs, nowMs)) | 0;
-    if (this.kind === "lru" || this.#hasReadCells) keys.uses.setUse(hash, cell);
+    if (this.#kinds[keys.db] === "lru" || this.#hasReadCells) keys.uses.setUse(hash, cell);
     else this.#recentReads().merge(hash ^ keys.salt, cell);
   }
 
@@ -158,20 +181,21 @@ export class Accesses {
   }
 
   /** Records that the key with this hash was created. */
-  created({ uses }: Keys, hash: number, nowMs: number): void {
-    uses.setUse(hash, this.#cell(initialCounter, nowMs));
+  created({ db, uses }: Keys, hash: number, nowMs: number): void {
+    uses.setUse(hash, this.#cell(db, initialCounter, nowMs));
   }
 
   /** Records that the key with this hash was read or written. */
   used(keys: Keys, hash: number, nowMs: number): void {
     if (this.isMuted) return;
+    const kind = this.#kinds[keys.db];
     const before = this.#cellOf(keys, hash);
-    const counter = this.kind === "lfu" ? this.#incremented(before, nowMs) : 0;
-    const cell = this.#cell(counter, nowMs);
-    if (cell === before && this.kind !== undefined) return;
+    const counter = kind === "lfu" ? this.#incremented(before, nowMs) : 0;
+    const cell = this.#cell(keys.db, counter, nowMs);
+    if (cell === before && kind !== undefined) return;
     keys.uses.setUse(hash, cell);
     if (!this.isShared || this.#reportBytes === this.#report.length) return;
-    if (this.kind === "lru" && cell >>> reportStepBits === before >>> reportStepBits) return;
+    if (kind === "lru" && cell >>> reportStepBits === before >>> reportStepBits) return;
     viewOf(this.#report).setInt32(this.#reportBytes, hash, true);
     this.#report[this.#reportBytes + 4] = keys.db;
     this.#report[this.#reportBytes + 5] = counter;
@@ -179,10 +203,11 @@ export class Accesses {
   }
 
   /** Sets the idle time or frequency of a key that was restored or moved here. Either is -1 if unknown. */
-  brought({ uses }: Keys, hash: number, idleMs: number, frequency: number, nowMs: number): void {
-    if (this.kind === "lru" && idleMs >= 0)
+  brought({ db, uses }: Keys, hash: number, idleMs: number, frequency: number, nowMs: number): void {
+    const kind = this.#kinds[db];
+    if (kind === "lru" && idleMs >= 0)
       uses.setUse(hash, Math.max(1, this.#step(nowMs) - Math.ceil(idleMs / stepMs)));
-    if (this.kind === "lfu" && frequency >= 0) uses.setUse(hash, this.#cell(frequency, nowMs));
+    if (kind === "lfu" && frequency >= 0) uses.setUse(hash, this.#cell(db, frequency, nowMs));
   }
 
   /** Applies an access report (the result of `takeNews` on any member) to the local statistics. */
@@ -191,8 +216,9 @@ export class Accesses {
       const hash = viewOf(news).getInt32(at, true);
       const keys = databases[news[at + 4]!];
       if (keys === undefined || hash < 0) continue;
-      const counter = this.kind === "lfu" ? Math.max(news[at + 5]!, this.frequency(keys, hash, nowMs)) : 0;
-      keys.uses.setUse(hash, this.#cell(counter, nowMs));
+      const isLfu = this.#kinds[keys.db] === "lfu";
+      const counter = isLfu ? Math.max(news[at + 5]!, this.frequency(keys, hash, nowMs)) : 0;
+      keys.uses.setUse(hash, this.#cell(keys.db, counter, nowMs));
     }
   }
 
@@ -210,7 +236,7 @@ export class Accesses {
   /** The eviction priority of a key: the higher, the longer it has been idle or the less it is used. */
   coldness(keys: Keys, hash: number, nowMs: number): number {
     const cell = this.#cellOf(keys, hash);
-    if (this.kind === "lfu") return 255 - this.#decayed(cell, nowMs);
+    if (this.#kinds[keys.db] === "lfu") return 255 - this.#decayed(cell, nowMs);
     return ((this.#step(nowMs) - cell + aheadStepsMax) >>> 0) - aheadStepsMax;
   }
 
@@ -225,13 +251,13 @@ export class Accesses {
   }
 
   /** Returns the statistics of a key. A key without any counts as created when the policy was set. */
-  #cellOf({ uses }: Keys, hash: number): number {
-    return uses.useOf(hash) || this.#cell(initialCounter, Number.NEGATIVE_INFINITY);
+  #cellOf({ db, uses }: Keys, hash: number): number {
+    return uses.useOf(hash) || this.#cell(db, initialCounter, Number.NEGATIVE_INFINITY);
   }
 
   /** Encodes the cell value for an access at `nowMs`. */
-  #cell(counter: number, nowMs: number): number {
-    if (this.kind !== "lfu") return this.#step(nowMs);
+  #cell(db: number, counter: number, nowMs: number): number {
+    if (this.#kinds[db] !== "lfu") return this.#step(nowMs);
     return ((counter << 24) | (this.#minute(nowMs) & minuteMask)) >>> 0;
   }
 
@@ -275,6 +301,7 @@ export class Accesses {
   }
 }
 
+const untracked: readonly TrackingKind[] = new Array(limits.databasesMax).fill(undefined);
 const stepMs = 16;
 /** A cell up to this far ahead of the current time (three days) has not wrapped around. */
 const aheadStepsMax = 1 << 24;

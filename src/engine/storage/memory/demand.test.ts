@@ -195,7 +195,7 @@ test("every write either declares a memory demand or is known to add nothing", (
     "getdel",
     "kvorum|abort",
     "kvorum|confirm",
-    "kvorum|doubt",
+    "kvorum|dbgrowth kvorum|doubt",
     "kvorum|dropuser",
     "kvorum|evict",
     "kvorum|extend",

@@ -4,7 +4,7 @@ import { keyPositions, keySpecsOf } from "../../protocol/commands/keys.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
 import { keyLength, valueLength } from "../storage/memory/record.ts";
 import { slotBytes } from "../storage/memory/size-classes.ts";
-import { treeBytesOf } from "../types/size.ts";
+import { treeBytesOf } from "./size.ts";
 
 /** Returns the size of the keys that a command writes, for `bytesAdded`. It is the same on all members. */
 export function bytesOfTargets(keyspace: Keyspace, command: Command, args: Arguments): number {
@@ -40,12 +40,13 @@ function handleAt(keyspace: Keyspace, { bytes, start, end }: Arguments, index: n
   return keyspace.peek(bytes, start[index]!, end[index]!);
 }
 
-function bytesOf(keyspace: Keyspace, handle: number): number {
+/** Returns the size of a key with its value, or 0 for the handle 0. */
+export function bytesOf(keyspace: Keyspace, handle: number, streamSamples?: number): number {
   if (handle === 0) return 0;
   const { arena } = keyspace;
   return (
     slotBytes(bytesPerKey + keyLength(arena, handle) + valueLength(arena, handle)) +
-    treeBytesOf(keyspace, handle)
+    treeBytesOf(keyspace, handle, streamSamples)
   );
 }
 
