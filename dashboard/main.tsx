@@ -23,6 +23,7 @@ import "./styles/table.css";
 import { ChangesPage } from "./views/changes.tsx";
 import { ClientsPage } from "./views/clients.tsx";
 import { HealthBanner, headlineOf } from "./views/health.tsx";
+import { HotKeysPage } from "./views/hot-keys.tsx";
 import { LocksPage } from "./views/locks.tsx";
 import { LoginDialog, LoginPage } from "./views/login.tsx";
 import { OverviewPage } from "./views/overview.tsx";
@@ -38,6 +39,7 @@ const views = {
   clients: { name: "Clients", show: ClientsPage },
   locks: { name: "Locks", show: LocksPage },
   changes: { name: "Changes", show: ChangesPage },
+  hot: { name: "Hot keys", show: HotKeysPage },
   slow: { name: "Slow commands", show: SlowPage },
 } as const;
 

@@ -124,6 +124,12 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations: { summary: "{{ $labels.instance }} is near maxmemory, and cannot evict keys" }
+      - alert: KvorumDatabaseIsFull
+        expr: kvorum_database_almost_full == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          { summary: "Database {{ $labels.db }} on {{ $labels.instance }} is near its limit, and cannot evict keys" }
       - alert: KvorumCutsClientsOff
         expr: rate(kvorum_connections_ended_total[5m]) > 0
         for: 5m

@@ -2,7 +2,7 @@ import { useMemo } from "preact/hooks";
 import { nextPrefix, prefixGlob } from "../keys/pattern.ts";
 import { type Bytes, shortLabel } from "../parts/bytes.ts";
 import { DatabaseSelect } from "../parts/database-select.tsx";
-import { bytes, clock, count, number } from "../parts/format.ts";
+import { bytes, clock, count, number, percentage } from "../parts/format.ts";
 import { useRetained } from "../parts/retained.ts";
 import { memoryUrl, parseKeyUrl, useHash } from "../parts/route.ts";
 import { useSignal } from "../parts/signal.ts";
@@ -149,7 +149,7 @@ function Share({ percent }: { readonly percent: number }) {
   return (
     <>
       <span class="share" style={{ "--share": `${percent}%` }} />
-      {percent < 0.1 ? "<0.1" : percent.toFixed(1)}%
+      {percentage(percent, 100)}
     </>
   );
 }

@@ -38,6 +38,13 @@ export function duration(ms: number): string {
     .join(" ");
 }
 
+/** Formats a part of a total as a percentage. */
+export function percentage(part: number, total: number): string {
+  if (total === 0) return "–";
+  const percent = (100 * part) / total;
+  return `${percent > 0 && percent < 0.1 ? "<0.1" : percent.toFixed(1)}%`;
+}
+
 export function clock(ms: number): string {
   return new Date(ms).toLocaleTimeString("en-GB");
 }

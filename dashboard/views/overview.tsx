@@ -8,6 +8,7 @@ import { HealthBanner } from "./health.tsx";
 import { Indexes } from "./indexes.tsx";
 import { Members } from "./members.tsx";
 import { Shards } from "./shards.tsx";
+import { Databases, Users } from "./usage.tsx";
 
 /** The default view: cluster health, members, charts, events and guarantees. */
 export function OverviewPage() {
@@ -43,6 +44,8 @@ function Overview({
       <Members members={members} info={info} quorums={quorums} />
       <Indexes members={members} />
       <Charts />
+      <Databases members={members} />
+      <Users members={members} />
       <div class="columns">
         <Events />
         <Guarantees info={info} quorums={quorums} />

@@ -5,6 +5,7 @@
  */
 
 import type { Alarm } from "../base/health.ts";
+import type { DatabaseUsage } from "../base/memory/database-usage.ts";
 
 /**
  * The response to GET /api/overview?since=MS&event=NUMBER: the node's state, its view of the cluster, and the
@@ -33,6 +34,13 @@ export interface Overview {
   readonly indexes?: readonly IndexInfo[];
   /** Whether `indexes` is truncated. */
   readonly hasMoreIndexes?: boolean;
+  /** The usage of each database and by each user. Members of release 0.6.0 report neither. */
+  readonly databaseUsage?: readonly DatabaseUsage[];
+  readonly userUsage?: readonly {
+    readonly name: string;
+    readonly commands: number;
+    readonly cpuMs: number;
+  }[];
   readonly figures: NodeMetrics;
   readonly samples: readonly Sample[];
   /** The sequence number of the latest event. */

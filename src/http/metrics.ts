@@ -1,4 +1,5 @@
-import { MetricsText, type Sample } from "../base/metrics-text.ts";
+import type { DatabaseUsage } from "../base/memory/database-usage.ts";
+import { type Labels, MetricsText, type Sample } from "../base/metrics-text.ts";
 import { version } from "../base/version.ts";
 import { commands } from "../protocol/commands/table.ts";
 import { diskAlmostFull, diskFull } from "../replica/errors.ts";
@@ -8,7 +9,7 @@ import { type Topology, topologyOf } from "../server/cluster/topology.ts";
 import { lastSaveMs } from "../server/commands/persistence.ts";
 import type { ServerContext } from "../server/context.ts";
 import { indexTotalsOf } from "../server/stats/index-totals.ts";
-import { keyReads } from "../server/stats/totals.ts";
+import { databaseUsageOf, keyReads } from "../server/stats/totals.ts";
 import { userLabel } from "../server/stats/user-stats.ts";
 import { endedConnectionsOf } from "./refusals.ts";
 import { isSplitting } from "./shard-observer.ts";
@@ -22,6 +23,7 @@ export function metricsOf(server: ServerContext): string {
   aboutUsers(text, server);
   server.stats.etcd?.writeTo(text);
   aboutData(text, server);
+  aboutDatabases(text, server);
   aboutIndexes(text, server);
   aboutCluster(text, server);
   aboutShards(text, server);
@@ -221,6 +223,35 @@ function aboutData(text: MetricsText, server: ServerContext): void {
       "Key lookups, by whether the key was found.",
       [hits, { found: "yes" }],
       [misses, { found: "no" }],
+    );
+}
+
+function aboutDatabases(text: MetricsText, server: ServerContext): void {
+  const databases = databaseUsageOf(server);
+  const each = (field: Exclude<keyof DatabaseUsage, "policy">, labels: Labels = {}): Sample[] =>
+    databases.map((usage) => [usage[field], { db: `${usage.db}`, ...labels }]);
+  text
+    .gauge(
+      "kvorum_database_memory_bytes",
+      "Memory used by each database and its indexes.",
+      ...each("usedBytes"),
+    )
+    .gauge(
+      "kvorum_database_memory_max_bytes",
+      "A database's own limit, or 0 for none.",
+      ...each("limitBytes"),
+    )
+    .gauge(
+      "kvorum_database_almost_full",
+      "Whether keys that cannot be evicted take more than 90 % of a database's own limit.",
+      ...each("isNearlyFull"),
+    )
+    .counter("kvorum_database_keys_evicted_total", "Keys evicted, by database.", ...each("evictedKeys"))
+    .counter(
+      "kvorum_database_key_reads_total",
+      "Key lookups, by database and by whether the key was found.",
+      ...each("hits", { found: "yes" }),
+      ...each("misses", { found: "no" }),
     );
 }
 

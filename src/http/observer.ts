@@ -7,6 +7,8 @@ import { roleOf } from "../server/cluster/node-status.ts";
 import { unreadiness } from "../server/cluster/readiness.ts";
 import { type MemberInfo, type Topology, topologyOf } from "../server/cluster/topology.ts";
 import type { ServerContext } from "../server/context.ts";
+import { databaseUsageOf } from "../server/stats/totals.ts";
+import { userLabel } from "../server/stats/user-stats.ts";
 import type { ClusterInfo, MemberDetails, NodeMetrics, Overview } from "./api.ts";
 import { indexesFor } from "./indexes.ts";
 import { Journal } from "./journal.ts";
@@ -59,6 +61,12 @@ export class Observer {
       ...(sharding && { sharding }),
       databases: server.engineSettings.databases,
       ...indexesFor(server, user),
+      databaseUsage: databaseUsageOf(server),
+      userUsage: server.stats.users.all.map(([name, { calls, spentMs }]) => ({
+        name: userLabel(name),
+        commands: calls,
+        cpuMs: spentMs,
+      })),
       figures: nodeMetricsOf(server),
       samples: this.#samples.since(sinceMs),
       lastEvent: events.last,

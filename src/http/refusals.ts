@@ -60,7 +60,7 @@ export function withCount(count: number, text: string): string {
  * listed.
  */
 const reasons: Readonly<Record<string, string>> = {
-  OOM: "writes were refused: the data has reached maxmemory",
+  OOM: "writes were refused: the data has reached maxmemory or the limit of its database",
   MISCONF: "writes were refused: the disk is full or has failed",
   CLUSTERDOWN: "commands were refused: no leader was known",
   NOREPLICAS: "writes were refused: too few members could be reached",

@@ -1,6 +1,7 @@
 import { formatAddress, parseAddressOrPath } from "../base/address.ts";
 import { KvorumError } from "../base/errors.ts";
 import type { Alarm } from "../base/health.ts";
+import { type DatabaseUsage, usageFromFields } from "../base/memory/database-usage.ts";
 import type { KvClient } from "../client/api/client.ts";
 import { KvClientError } from "../client/errors.ts";
 import { nameOf } from "../client/options/options.ts";
@@ -38,6 +39,8 @@ export interface NodeReport {
   readonly engineVersion?: number;
   /** Its `engine-version-max`, if that is below the engine version of its release. */
   readonly engineVersionMax?: number;
+  /** Absent if its release does not report them. */
+  readonly databases?: readonly DatabaseUsage[];
 }
 
 export interface MemberStatus {
@@ -283,6 +286,7 @@ function answerOf(fields: Fields): StatusReply {
     recoverableFromMs: number("recoverable_from_ms"),
     engineVersion: number("engine_version"),
     engineVersionMax: number("engine_version_max"),
+    ...(Array.isArray(fields.databases) && { databases: fields.databases.map(usageFromFields) }),
     writeQuorum: number("write_quorum"),
     alarms: (fields.alarms as Alarm[] | undefined) ?? [],
     members: fields.members as readonly Fields[],
@@ -308,6 +312,7 @@ function reportOf(answer: StatusReply): NodeReport {
     fsync,
     logBytes,
     dataBytes,
+    ...(answer.databases && { databases: answer.databases }),
     ...(notReady && { notReady }),
     ...(answer.engineVersion && { engineVersion: answer.engineVersion }),
     ...(answer.engineVersionMax && { engineVersionMax: answer.engineVersionMax }),

@@ -122,6 +122,41 @@ describe("the alert rules", promtool, () => {
     await assertFiring(() => halfFull);
   });
 
+  test("and the status report a database near its limit, unless it evicts", async () => {
+    const address = `127.0.0.1:${await reservePort()}`;
+    const databases = ["--maxmemory-databases", "0 0 allkeys-lru 1 4mb noeviction 2 4mb noeviction"];
+    await using node = await SpawnedNode.start("--http-listen", address, "--maxmemory", "20mb", ...databases);
+    await using client = await RawClient.connect(node.port);
+    const fill = async (db: number): Promise<void> => {
+      await client.call("SELECT", db);
+      for (let i = 0; i < (db === 0 ? 3_000 : 600); i++)
+        await client.call("SET", `key:${i}`, "v".repeat(10_000));
+    };
+    const status = () => runKvorum(["status", "-c", `127.0.0.1:${node.port}`, "--check"]);
+    await fill(0);
+    await client.call("MGET", "key:2999", "missing", "absent");
+    const evicting = await scrape(address);
+    assert.ok(valuesOf(evicting, /^kvorum_database_keys_evicted_total.*db="0"/)[0]! > 600);
+    await assertFiring(() => evicting);
+    const { code, stdout } = await status();
+    assert.equal(code, 0);
+    assert.match(
+      stdout,
+      /^DB +MEMORY +LIMIT +POLICY +EVICTED +HITS +MISSES\n0 +\S+ MiB +- +allkeys-lru +\d{3,} +1 +2\n1 +0 B +4.0 MiB +noeviction +0 +0 +0$/m,
+    );
+
+    await client.call("CONFIG", "RESETSTAT");
+    await fill(1);
+    const full = await scrape(address);
+    // The cache has made room for 4 MiB since the counters were reset.
+    assert.ok(valuesOf(full, /^kvorum_database_keys_evicted_total/)[0]! < 600);
+    await assertFiring(() => full, "KvorumDatabaseIsFull");
+    await until(async () => /WARNING \S+: database 1 is almost full/.test((await status()).stdout));
+    assert.doesNotMatch((await status()).stdout, /memory is/);
+    await client.call("FLUSHDB");
+    await until(async () => (await status()).code === 0);
+  });
+
   test("and status --check report a certificate only in the last third of its lifetime", async () => {
     using folder = new TemporaryFolder();
     const [address, file] = [`127.0.0.1:${await reservePort()}`, join(folder.path, "node.pem")];

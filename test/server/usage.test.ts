@@ -115,3 +115,25 @@ test("etcd requests count for the user of each call, and for HOTKEYS", async () 
   assert.ok(front.redis.server.stats.users.of("ann").spentMs > 0);
   assert.match(String(await admin.call("HOTKEYS", "GET")), /by-net-bytes,big,5\d\d\d,small,\d\d$/);
 });
+
+/** Returns the lines of the section Databases, without the memory in use. */
+async function databasesOf(send: Send): Promise<string[]> {
+  return (await send("INFO databases"))[0]!.replace(/used_memory=\d+,/g, "").match(/^database.*/gm)!;
+}
+
+test("hits and misses count for the database of their command, and add up to the totals", async () => {
+  using time = new VirtualTime();
+  await using node = await VirtualNode.start(time);
+  const [admin, send] = [node.connect(), node.connect()];
+  const reads = async (): Promise<string[]> =>
+    (await databasesOf(admin)).map((line) => line.replace(/:.*hits=(\d+),keyspace_misses=/, " $1 "));
+  const script = "EVAL redis.call('get','a');redis.call('select',3);return(redis.call('get','a')) 0";
+  await send(
+    `SET a 1; MGET a a b; SELECT 1; SET a 1; GET a; MULTI; GET b; SELECT 2; GET a; EXEC; SELECT 1; ${script}`,
+  );
+  await send("GET a; QUIT");
+  assert.deepEqual(await reads(), ["database0 2 1", "database1 3 1", "database2 0 1", "database3 0 1"]);
+  assert.match((await admin("INFO stats"))[0]!, /keyspace_hits:5\r\nkeyspace_misses:4\r/);
+  await admin("GET a; CONFIG RESETSTAT; GET b");
+  assert.deepEqual(await reads(), ["database0 0 1", "database1 0 0"]);
+});

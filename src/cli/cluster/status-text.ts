@@ -1,5 +1,6 @@
 import type { Colors } from "picocolors/types.js";
 import { countVoters, type Health, isClusterUnknown, isUnjoined, summaries } from "../../base/health.ts";
+import { mergeUsage } from "../../base/memory/database-usage.ts";
 import type { ClusterStatus, MemberStatus } from "../../remote/cluster-status.ts";
 import { bytesText, lagText } from "./lag-text.ts";
 import { hasRecentContact, healthOf, memberHealthOf } from "./status-health.ts";
@@ -18,7 +19,7 @@ export function statusText(cluster: ClusterStatus, colors: Colors): string {
   return `${lines.join("\n")}\n`;
 }
 
-/** Formats one row per member. */
+/** Formats one row per member, and then the databases. */
 export function tableText(cluster: ClusterStatus, colors: Colors): string {
   const rows = cluster.members.map((member) => rowOf(member, cluster));
   const lines = columns([titles, ...rows]).map((line, i) => {
@@ -26,7 +27,27 @@ export function tableText(cluster: ClusterStatus, colors: Colors): string {
     const { id, problem } = cluster.members[i - 1]!;
     return problem !== undefined ? colors.red(line) : id === cluster.leader ? colors.bold(line) : line;
   });
-  return lines.join("\n");
+  return [...lines, ...databaseLines(cluster, colors)].join("\n");
+}
+
+/** Formats one row per database. Returns nothing if there is only database 0 without a limit, which DATA covers. */
+function databaseLines({ members, leader }: ClusterStatus, colors: Colors): string[] {
+  const leaderFirst = members.toSorted((a, b) => Number(b.id === leader) - Number(a.id === leader));
+  const databases = mergeUsage(leaderFirst.flatMap(({ report }) => report?.databases ?? []));
+  if (databases.every(({ db, limitBytes }) => db === 0 && limitBytes === 0)) return [];
+  const rows = databases.map(({ db, usedBytes, limitBytes, policy, evictedKeys, hits, misses }) => {
+    const limit = limitBytes === 0 ? "-" : bytesText(limitBytes);
+    return [db, bytesText(usedBytes), limit, policy, evictedKeys, hits, misses].map(String);
+  });
+  const [head, ...lines] = columns([
+    ["DB", "MEMORY", "LIMIT", "POLICY", "EVICTED", "HITS", "MISSES"],
+    ...rows,
+  ]);
+  const missing = members
+    .filter(({ report, isAwaited }) => !report?.databases && !isAwaited)
+    .map(({ id }) => id);
+  if (missing.length > 0) lines.push(`The hits and misses of ${missing.join(", ")} are not included.`);
+  return ["", colors.dim(head), ...lines];
 }
 
 export function clusterIdLines(cluster: ClusterStatus | undefined): string[] {

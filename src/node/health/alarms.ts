@@ -4,6 +4,7 @@ import { corrupt, loading } from "../../replica/errors.ts";
 import { stallTexts } from "../../server/cluster/readiness.ts";
 import type { ServerContext } from "../../server/context.ts";
 import { isFull, nearlyFullShare } from "../../server/memory/assess.ts";
+import type { DatabaseMemory } from "../../server/memory/budget.ts";
 
 /** How long the memory alarm stays active after the last write that was refused with OOM. */
 const oomAlarmMs = 60_000;
@@ -51,6 +52,7 @@ export class LocalAlarms {
       backupWindowAlarm(server),
       snapshotAlarm(server),
       this.#memoryAlarm(),
+      databaseAlarm(server),
       clientsAlarm(server),
       sessionAlarm(server),
       leaseAlarm(server),
@@ -66,7 +68,7 @@ export class LocalAlarms {
    */
   #memoryAlarm(): Alarm | undefined {
     const { settings, budget, evictor, stats, clock } = this.#server;
-    const oomErrors = stats.errors.get("OOM") ?? 0;
+    const oomErrors = (stats.errors.get("OOM") ?? 0) - stats.databaseLimitErrors;
     if (oomErrors > this.#oomErrors) this.#lastOomMs = clock.monotonicMs();
     this.#oomErrors = oomErrors;
     const { maxmemoryBytes, maxmemoryPolicy } = settings;
@@ -85,6 +87,21 @@ export class LocalAlarms {
     const detail = `Less than 10 % of maxmemory is free and no key can be evicted, so writes will be refused at the limit. ${advice}`;
     return { severity: "warning", summary: "memory is almost full", detail };
   }
+}
+
+function databaseAlarm({ budget, replica, settings }: ServerContext): Alarm | undefined {
+  // `etcdQuotaAlarm` covers the quota of a reserved etcd database.
+  const hasQuota = ({ db, limitBytes }: DatabaseMemory): boolean =>
+    db !== 0 && db === replica.store.etcdDatabase && limitBytes === settings.etcdQuotaBytes;
+  const full = budget
+    .databases()
+    .filter((one) => one.isNearlyFull && !hasQuota(one))
+    .map(({ db }) => db);
+  if (full.length === 0) return undefined;
+  const summary = `${full.length === 1 ? `database ${full[0]} is` : `databases ${full.join(", ")} are`} almost full`;
+  const detail =
+    "Keys that cannot be evicted take more than 90 % of the limit, at which writes are refused. Raise it in maxmemory-databases, or delete keys.";
+  return { severity: "warning", summary, detail };
 }
 
 function clientsAlarm({ clients, clientsMax, stats }: ServerContext): Alarm | undefined {

@@ -145,15 +145,16 @@ export class MemoryBudget implements Budget {
     return sizes;
   }
 
-  /** Describes each database that has data, has lost keys to eviction, or is listed in `maxmemory-databases`. */
-  databases(): DatabaseMemory[] {
+  /** Describes each database that has data, has lost keys to eviction, is listed in `maxmemory-databases`, or `isWanted`. */
+  databases(isWanted?: (db: number) => boolean): DatabaseMemory[] {
     const { store } = this.#replica;
     const { eviction, etcdDatabase } = store;
     const databases: DatabaseMemory[] = [];
     for (let db = 0; db < store.settings.databases; db++) {
       const own = this.#settings.maxmemoryDatabases.find((one) => one.db === db);
       const evictedKeys = eviction.evictedKeys[db]!;
-      if (own === undefined && evictedKeys === 0 && eviction.keyspaceOf(db)!.records === 0) continue;
+      const isUnused = own === undefined && evictedKeys === 0 && eviction.keyspaceOf(db)!.records === 0;
+      if (isUnused && !isWanted?.(db)) continue;
       const quotaBytes = db !== 0 && db === etcdDatabase ? this.#settings.etcdQuotaBytes : 0;
       const limitBytes = Math.min(own?.limitBytes || quotaBytes, quotaBytes || Number.POSITIVE_INFINITY);
       const usedBytes = store.bytesOf(db);

@@ -1,5 +1,6 @@
 import { Histogram } from "../../base/histogram.ts";
 import { limits } from "../../base/limits.ts";
+import { isDatabaseLimitError } from "../../engine/state/scripts/database-growth.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { commands } from "../../protocol/commands/table.ts";
@@ -60,6 +61,7 @@ export class Stats {
   expiredKeysBefore = 0;
   expiredFieldsBefore = 0;
   evictedKeysBefore = 0;
+  evictedKeysByDatabaseBefore: ReadonlyMap<number, number> = new Map();
   /** Key lookups by database. `ServerContext.collectKeyReads` adds the latest ones of the connected clients. */
   readonly keyReads: Map<number, KeyReads> = new Map();
   readonly users: UserStats = new UserStats();
@@ -84,6 +86,8 @@ export class Stats {
   readonly rejected: Float64Array = new Float64Array(commands.length);
   /** Number of error replies, by error code. */
   readonly errors: Map<string, number> = new Map();
+  /** Number of the OOM errors that are due to the limit of a database. */
+  databaseLimitErrors = 0;
   /** Metrics of the etcd API; undefined if this node does not serve it. */
   etcd: EtcdStats | undefined;
   readonly commandRate: Rate;
@@ -131,6 +135,7 @@ export class Stats {
     const isWithinLimits = this.errors.size < limits.errorCodesMax && word.length <= limits.errorCodeBytesMax;
     const code = isWithinLimits || this.errors.has(word) ? word : "ERR";
     this.errors.set(code, (this.errors.get(code) ?? 0) + 1);
+    if (isDatabaseLimitError(text)) this.databaseLimitErrors++;
   }
 
   noteKeyReads(db: number, hits: number, misses: number): void {
@@ -205,6 +210,7 @@ export class Stats {
     this.failed.fill(0);
     this.rejected.fill(0);
     this.errors.clear();
+    this.databaseLimitErrors = 0;
     this.commandRate.reset();
     this.receivedRate.reset();
     this.sentRate.reset();

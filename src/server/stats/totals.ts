@@ -1,3 +1,5 @@
+import type { DatabaseUsage } from "../../base/memory/database-usage.ts";
+import { homeShard } from "../../protocol/shard-map.ts";
 import type { ServerContext } from "../context.ts";
 import { noTotals } from "./command-log.ts";
 import type { KeyReads } from "./stats.ts";
@@ -13,11 +15,29 @@ export function keyReads(server: ServerContext): KeyReads {
   return total;
 }
 
+/** Describes database 0, and each other one of this shard that has data, a limit or a counter above 0. */
+export function databaseUsageOf(server: ServerContext): DatabaseUsage[] {
+  const { budget, stats, replica } = server;
+  const isHome = replica.store.shard.ownership.shard === homeShard;
+  server.collectKeyReads();
+  return budget
+    .databases((db) => db === 0 || stats.keyReads.has(db))
+    .filter(({ db }) => db === 0 || isHome)
+    .map((memory) => ({
+      ...memory,
+      evictedKeys: Math.max(0, memory.evictedKeys - (stats.evictedKeysByDatabaseBefore.get(memory.db) ?? 0)),
+      ...(stats.keyReads.get(memory.db) ?? { hits: 0, misses: 0 }),
+    }));
+}
+
 /** Resets the counters of the server, the replica and each client. */
 export function resetCounters(server: ServerContext): void {
-  const { stats, replica, commandLogs } = server;
+  const { stats, replica, commandLogs, budget } = server;
   server.collectKeyReads();
   stats.totalsBefore = runningTotals(server);
+  stats.evictedKeysByDatabaseBefore = new Map(
+    budget.databases().map(({ db, evictedKeys }) => [db, evictedKeys]),
+  );
   commandLogs.slow.totals = noTotals;
   stats.reset(replica.store);
   replica.readLease?.resetCounters();

@@ -115,3 +115,7 @@ const numbersPerDatabase = 5;
 export function overDatabaseLimit(db: number): string {
   return `OOM command not allowed because database ${db} would exceed its limit in 'maxmemory-databases': delete keys, or raise the limit`;
 }
+
+export function isDatabaseLimitError(error: string): boolean {
+  return error.startsWith("OOM command not allowed because database ");
+}

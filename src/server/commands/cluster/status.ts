@@ -1,4 +1,5 @@
 import type { Alarm } from "../../../base/health.ts";
+import { usageFields } from "../../../base/memory/database-usage.ts";
 import { version } from "../../../base/version.ts";
 import { engineVersionMax } from "../../../engine/version.ts";
 import { decodeMemberMetadata } from "../../../peers/member-metadata.ts";
@@ -9,6 +10,7 @@ import type { Member } from "../../../raft/configuration.ts";
 import { roleOf } from "../../cluster/node-status.ts";
 import { unreadiness } from "../../cluster/readiness.ts";
 import type { ClientContext } from "../../context.ts";
+import { databaseUsageOf } from "../../stats/totals.ts";
 import { syntaxError } from "../parsing.ts";
 
 type Field = readonly [name: string, value: string | number];
@@ -23,7 +25,7 @@ const publicFields: ReadonlySet<string> = new Set(
   ),
 );
 
-/** KVORUM STATUS [NOTIFY]: returns the node's status as a map, in which `alarms` and `members` are lists of maps. */
+/** KVORUM STATUS [NOTIFY]: returns the node's status as a map, in which `databases`, `members` and `alarms` are lists of maps. */
 export function status(connection: ClientContext, args: Arguments): void {
   const { out, server, state } = connection;
   if (args.count > 3 || (args.count === 3 && !args.is(2, "notify"))) {
@@ -34,7 +36,11 @@ export function status(connection: ClientContext, args: Arguments): void {
   const { health, nodeId } = server.parts;
   const members = server.replica.status?.configuration.members ?? [];
   const lags = server.replica.administration?.lags;
-  writeMap(out, nodeFields(connection, server.shards?.directory.map ?? []), 2);
+  writeMap(out, nodeFields(connection, server.shards?.directory.map ?? []), 3);
+  const databases = databaseUsageOf(server);
+  out.bulkText("databases");
+  out.array(databases.length);
+  for (const usage of databases) writeMap(out, [["db", usage.db], ...usageFields(usage)]);
   out.bulkText("members");
   out.array(members.length);
   for (const member of members) {

@@ -40,7 +40,7 @@ test("INFO returns its sections in Redis' order, regardless of the requested ord
   await using node = await LiveServer.start();
   using client = await RawClient.connect(node.port);
   const usual =
-    "Server Clients Memory Persistence Stats Replication CPU Hotkeys Modules Errorstats Cluster Keyspace".split(
+    "Server Clients Memory Persistence Stats Replication CPU Hotkeys Modules Errorstats Cluster Databases Keyspace".split(
       " ",
     );
   const all = usual.toSpliced(10, 0, "Latencystats", "Userstats").toSpliced(9, 0, "Commandstats");

@@ -33,10 +33,9 @@ function chosen(args: Arguments): readonly Section[] {
   return sections.filter((section) => found.has(section));
 }
 
-function textOf({ title, fields }: Section, { server, state }: ClientContext): string {
+function textOf({ title, fields, describesData }: Section, { server, state }: ClientContext): string {
   // Clients poll INFO to learn when loading ends, but may turn out to have no access to the data.
-  const isHidden =
-    title === "Keyspace" && !server.replica.availability.hasData && server.access.early.lacksUsers;
+  const isHidden = describesData && !server.replica.availability.hasData && server.access.early.lacksUsers;
   let text = `# ${title}\r\n`;
   for (const field of isHidden ? [] : fields(server, state.port)) text += `${field[0]}:${field[1]}\r\n`;
   return text;

@@ -1,3 +1,4 @@
+import { usageFields } from "../../../base/memory/database-usage.ts";
 import { version } from "../../../base/version.ts";
 import { redisVersion } from "../../../engine/version.ts";
 import { commands } from "../../../protocol/commands/table.ts";
@@ -6,6 +7,7 @@ import { nodeName, redisTopologyOf } from "../../cluster/topology.ts";
 import type { PortRules } from "../../connection/client-state.ts";
 import type { ServerContext } from "../../context.ts";
 import { indexTotalsOf } from "../../stats/index-totals.ts";
+import { databaseUsageOf } from "../../stats/totals.ts";
 import { userLabel } from "../../stats/user-stats.ts";
 import { clientFields } from "./fields/clients.ts";
 import { type Field, safeName, safeValue } from "./fields/field.ts";
@@ -22,6 +24,8 @@ export interface Section {
   readonly alias?: string;
   /** Whether INFO without arguments includes this section. */
   readonly isDefault: boolean;
+  /** Set if the section is empty until the node knows whether its client has access to the data. */
+  readonly describesData?: true;
   readonly fields: (server: ServerContext, port: PortRules) => readonly Field[];
 }
 
@@ -41,7 +45,8 @@ export const sections: readonly Section[] = [
   { title: "Latencystats", isDefault: false, fields: latencyFields },
   { title: "Userstats", isDefault: false, fields: userFields },
   { title: "Cluster", isDefault: true, fields: clusterFields },
-  { title: "Keyspace", isDefault: true, fields: keyspaceFields },
+  { title: "Databases", isDefault: true, fields: databaseFields, describesData: true },
+  { title: "Keyspace", isDefault: true, fields: keyspaceFields, describesData: true },
 ];
 
 const daySeconds = 86_400;
@@ -174,6 +179,16 @@ function userFields({ stats }: ServerContext): Field[] {
   return stats.users.all.map(([name, { calls, spentMs }], index) => [
     `user${index}`,
     `name=${safeValue(userLabel(name))},calls=${calls},usec=${Math.round(spentMs * 1000)}`,
+  ]);
+}
+
+/** Returns the Databases section. Its names do not begin with "db", because exporters take such lines for those of Keyspace. */
+function databaseFields(server: ServerContext): Field[] {
+  return databaseUsageOf(server).map((usage) => [
+    `database${usage.db}`,
+    usageFields(usage)
+      .map((field) => field.join("="))
+      .join(),
   ]);
 }
 

@@ -1,0 +1,112 @@
+import { type DatabaseUsage, mergeUsage } from "../../src/base/memory/database-usage.ts";
+import { cluster, type MemberState } from "../cluster/cluster.ts";
+import { bytes, duration, number, percentage } from "../parts/format.ts";
+import { keyUrl } from "../parts/route.ts";
+import { Table } from "../parts/table.tsx";
+import { Unreachable } from "../parts/unreachable.tsx";
+import { Wrapped } from "../parts/wrapped.tsx";
+
+interface UsageProps {
+  readonly members: readonly MemberState[];
+}
+
+/** Shows the memory of each database, and its hits and misses on all members. */
+export function Databases({ members }: UsageProps) {
+  const { bestOverview } = cluster;
+  const others = members.filter(({ id }) => id !== bestOverview?.id).map(({ overview }) => overview);
+  const databases = mergeUsage(
+    [bestOverview, ...others].flatMap((overview) => overview?.databaseUsage ?? []),
+  );
+  if (databases.length === 0) return null;
+  return (
+    <section class="panel">
+      <h2>{titleOf("Databases")}</h2>
+      <Table
+        rows={databases}
+        keyOf={({ db }) => `${db}`}
+        empty=""
+        columns={[
+          { name: "Database", isTitle: true, cell: ({ db }) => <a href={keyUrl(db)}>db {db}</a> },
+          { name: "Policy", cell: ({ policy }) => policy },
+          { name: "Memory", isNumber: true, cell: ({ usedBytes }) => bytes(usedBytes) },
+          { name: "Limit", width: 24, cell: (database) => <Limit {...database} /> },
+          { name: "Evicted keys", isNumber: true, cell: ({ evictedKeys }) => number(evictedKeys) },
+          { name: "Hits", isNumber: true, cell: ({ hits }) => number(hits) },
+          { name: "Misses", isNumber: true, cell: ({ misses }) => number(misses) },
+          { name: "Hit ratio", isNumber: true, cell: ({ hits, misses }) => percentage(hits, hits + misses) },
+        ]}
+      />
+      <Gaps members={members} />
+    </section>
+  );
+}
+
+function Limit({ db, usedBytes, limitBytes, isNearlyFull }: DatabaseUsage) {
+  if (limitBytes === 0) return <span class="soft">none of its own</span>;
+  return (
+    <div class="build">
+      {percentage(usedBytes, limitBytes)} of {bytes(limitBytes)}{" "}
+      {isNearlyFull && <span class="pill blocked">almost full</span>}
+      <progress max={limitBytes} value={usedBytes} aria-label={`Memory of database ${db}`} />
+    </div>
+  );
+}
+
+const usersShown = 10;
+
+/** Shows the users whose commands have taken the most time on all members. */
+export function Users({ members }: UsageProps) {
+  const reports = members.flatMap(({ overview }) => overview?.userUsage ?? []);
+  const users = Array.from(
+    Map.groupBy(reports, ({ name }) => name),
+    ([name, all]) => ({
+      name,
+      commands: sum(all.map(({ commands }) => commands)),
+      cpuMs: sum(all.map(({ cpuMs }) => cpuMs)),
+    }),
+  );
+  if (users.length === 0) return null;
+  const totalMs = sum(users.map(({ cpuMs }) => cpuMs));
+  return (
+    <section class="panel">
+      <h2>{titleOf("Users")}</h2>
+      <p class="remark">
+        The commands on all ports since each member started, or since CONFIG RESETSTAT.
+        {users.length > usersShown && ` These are the busiest ${usersShown} users.`}
+      </p>
+      <Table
+        rows={users.sort((a, b) => b.cpuMs - a.cpuMs).slice(0, usersShown)}
+        keyOf={({ name }) => name}
+        empty=""
+        columns={[
+          { name: "User", isTitle: true, width: 50, cell: ({ name }) => <Wrapped text={name} /> },
+          { name: "Commands", isNumber: true, cell: ({ commands }) => number(commands) },
+          { name: "CPU time", isNumber: true, cell: ({ cpuMs }) => duration(cpuMs) },
+          { name: "Share", isNumber: true, cell: ({ cpuMs }) => percentage(cpuMs, totalMs) },
+        ]}
+      />
+      <Gaps members={members} />
+    </section>
+  );
+}
+
+/** Names the members whose counts are missing from a sum. */
+function Gaps({ members }: UsageProps) {
+  const outdated = members.filter(({ overview }) => overview && !overview.userUsage).map(({ id }) => id);
+  return (
+    <>
+      <Unreachable />
+      {outdated.length > 0 && (
+        <p class="notice">Not included, because they run an earlier release: {outdated.join(", ")}.</p>
+      )}
+    </>
+  );
+}
+
+function titleOf(name: string): string {
+  return cluster.isSharded ? `${name} of shard ${cluster.sharding!.own}` : name;
+}
+
+function sum(values: readonly number[]): number {
+  return values.reduce((total, value) => total + value, 0);
+}
