@@ -8,6 +8,7 @@ import { join, sep } from "node:path";
 export const slowLists: Readonly<Record<string, readonly string[]>> = {
   ci: [
     // Access
+    "test/differential/database-permissions.",
     "test/differential/key-permissions.",
     "test/etcd/access.",
     "test/http/dashboard-api.",
@@ -19,6 +20,7 @@ export const slowLists: Readonly<Record<string, readonly string[]>> = {
     "test/server/info-fields.",
     "test/server/json.",
     "test/server/opening.",
+    "test/shards/database-permissions.",
     "test/shards/routing.",
     "test/shards/shared-links.",
     "test/shards/users.",

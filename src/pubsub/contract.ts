@@ -4,6 +4,8 @@ import type { PushMessage } from "../protocol/push-message.ts";
 export interface Subscriber {
   /** A client with Redis Cluster semantics gets only the keyspace events of this shard. */
   readonly state?: { readonly hasClusterSemantics: boolean };
+  /** Whether the client may get the keyspace events of a database. By default it may. */
+  seesDatabase?(db: number): boolean;
   push(message: PushMessage): void;
   /** Closes the client's connection, so that it knows that it may have missed messages. `reason` is for the log. */
   destroy(reason: string): void;

@@ -5,7 +5,7 @@ import { PushMessage } from "../protocol/push-message.ts";
 import type { Replica, Store } from "../replica/contract.ts";
 import { ClusterRelay } from "./cluster-relay.ts";
 import type { OtherShards, Subscriber, TopicKind } from "./contract.ts";
-import { KeyspaceNotifications } from "./keyspace-notifications.ts";
+import { databaseOfChannel, KeyspaceNotifications } from "./keyspace-notifications.ts";
 import { MessageOrder } from "./message-order.ts";
 import { matchesKeyspaceChannels, Patterns } from "./patterns.ts";
 import { ScriptCounts } from "./script-counts.ts";
@@ -295,9 +295,11 @@ export class PubSubHub {
    */
   #deliver(kind: "channel" | "shard", channel: Buffer, message: Buffer, deliver: Deliver = pushTo): number {
     const name = channel.toString("latin1");
+    const db = databaseOfChannel(name);
+    const send = db === undefined ? deliver : toClientsOf(db, deliver);
     const topic = this.topics[kind].find(name);
     if (topic !== undefined && topic.subscribers.size > 0)
-      deliver(
+      send(
         topic.subscribers,
         PushMessage.published(kind === "shard" ? "smessage" : "message", channel, message),
       );
@@ -306,7 +308,7 @@ export class PubSubHub {
     for (const { name: pattern, subscribers, count } of this.#patterns.matching(channel, name)) {
       receivers += count;
       if (subscribers.size > 0)
-        deliver(subscribers, PushMessage.published("pmessage", pattern, channel, message));
+        send(subscribers, PushMessage.published("pmessage", pattern, channel, message));
     }
     return receivers;
   }
@@ -333,8 +335,19 @@ function toSubscribedBy(publishedAtMs: number | undefined): Deliver {
 
 /** Leaves out the clients with Redis Cluster semantics, which subscribe at each shard. */
 function toPlainClients(deliver: Deliver): Deliver {
-  return (subscribers, message) =>
-    deliver(new Map([...subscribers].filter(([{ state }]) => !state?.hasClusterSemantics)), message);
+  return toMatching(({ state }) => !state?.hasClusterSemantics, deliver);
+}
+
+/** Leaves out the clients whose users are confined to other databases. */
+function toClientsOf(db: number, deliver: Deliver): Deliver {
+  return toMatching((subscriber) => subscriber.seesDatabase?.(db) ?? true, deliver);
+}
+
+function toMatching(matches: (subscriber: Subscriber) => boolean, deliver: Deliver): Deliver {
+  return (subscribers, message) => {
+    if (subscribers.keys().every(matches)) deliver(subscribers, message);
+    else deliver(new Map(subscribers.entries().filter(([subscriber]) => matches(subscriber))), message);
+  };
 }
 
 function pushTo(subscribers: Topic["subscribers"], message: PushMessage): void {

@@ -178,6 +178,12 @@ export class KeyspaceNotifications {
   }
 }
 
+/** Returns the database whose keyspace notifications a channel carries, if any. */
+export function databaseOfChannel(name: string): number | undefined {
+  const digits = name.startsWith("__key") ? /^__key(?:space|event)@(\d+)__:/.exec(name)?.[1] : undefined;
+  return digits === undefined ? undefined : Number(digits);
+}
+
 /** Estimated size of the temporary objects for one keyspace notification. A transaction can cause millions. */
 const garbageBytesPerNotification = 544;
 

@@ -11,6 +11,8 @@ export interface TrackedClient {
   readonly state: { readonly isSubscribed: boolean; readonly libraryName: string };
   /** Whether commands have arrived that cannot be decoded yet. */
   readonly hasWaitingInput: boolean;
+  /** Whether the client may learn which keys change in a database. */
+  seesDatabase(db: number): boolean;
   push(message: PushMessage): void;
   pushInvalidation(message: PushMessage): void;
 }
@@ -78,6 +80,10 @@ export class Tracker {
   /** Whether the client may cache any key of any shard, so that it is told of a flush only after the last shard's. */
   get awaitsAllFlushes(): boolean {
     return this.isBroadcast && this.spansShards;
+  }
+
+  seesDatabase(db: number): boolean {
+    return this.#client.seesDatabase(db);
   }
 
   sendInvalidation(invalidation: Invalidation): void {

@@ -28,7 +28,7 @@ function start(trackedBytesMax: number = 1 << 20, otherShards: number = 0) {
   const member = { hasLeader: true, keysMax: 0 };
   const tracking = new Tracking({
     ...{ limits: { trackedBytesMax }, events: engine.changes, clock },
-    ...{ hasLeader: () => member.hasLeader, keysMax: () => member.keysMax },
+    ...{ hasLeader: () => member.hasLeader, hasConfinedUsers: () => false, keysMax: () => member.keysMax },
   });
   const feeds = { isComplete: true, size: otherShards, open: () => undefined };
   tracking.feeds = feeds;
@@ -44,7 +44,14 @@ function start(trackedBytesMax: number = 1 << 20, otherShards: number = 0) {
       sent.push(`${name}: ${(decoder.value as unknown[]).at(-1) ?? "*"}`);
     };
     const state = { isSubscribed: false, libraryName };
-    const client = { out, state, hasWaitingInput: false, push, pushInvalidation: push };
+    const client = {
+      out,
+      state,
+      hasWaitingInput: false,
+      seesDatabase: () => true,
+      push,
+      pushInvalidation: push,
+    };
     clients.push(client);
     const tracker = Object.assign(new Tracker(client, (id) => clients[id - 1]), { isOn: true }, options);
     tracking.add(tracker);
@@ -59,14 +66,14 @@ function start(trackedBytesMax: number = 1 << 20, otherShards: number = 0) {
     assert.deepEqual(sent.splice(0), messages);
   };
   const flushShard = (shard: number): void =>
-    tracking.changedElsewhere(shard, [{ key: undefined, label: "" }], () => undefined);
+    tracking.changedElsewhere(shard, [{ db: 0, key: undefined, label: "" }], () => undefined);
   return { store, engine, clock, member, feeds, tracking, sent, connect, expect, flushShard };
 }
 
 test("the table of tracked keys does not reference a client that has disconnected", () => {
   const tracking = new Tracking({
     ...{ limits: { trackedBytesMax: 1_000 }, events: new Changes(), clock: new TurnClock() },
-    ...{ hasLeader: () => true, keysMax: () => 0 },
+    ...{ hasLeader: () => true, hasConfinedUsers: () => false, keysMax: () => 0 },
   });
   const args = encodeCall(["GET", "flags"]);
   const connect = (inputBytes: number): Tracker => {
@@ -213,7 +220,7 @@ test("a forwarded read is invalidated after its reply if the key may have change
   const { feeds, tracking, connect, expect, flushShard } = start(1 << 20, 1);
   const { tracker, client } = connect("a", { noLoop: true });
   const change = (key: string, label: string): void =>
-    tracking.changedElsewhere(1, [{ key: Buffer.from(key), label }], () => client.out);
+    tracking.changedElsewhere(1, [{ db: 0, key: Buffer.from(key), label }], () => client.out);
   for (const [key, event, ...expected] of [
     ["unchanged", () => change("other", "")],
     ["own", () => change("own", "1@n1")],

@@ -20,6 +20,8 @@ export interface TrackingParts {
   readonly hasLeader: () => boolean;
   /** Maximum number of tracked keys; 0 for no limit. */
   readonly keysMax: () => number;
+  /** Whether any user is confined to databases. */
+  readonly hasConfinedUsers: () => boolean;
 }
 
 /**
@@ -70,6 +72,8 @@ export class Tracking {
   readonly #deferred: DeferredRead[] = [];
   #deferredBytes = 0;
   readonly prefixes: Prefixes = new Prefixes();
+  /** The database of the latest change. While any user is confined, all keys that wait to be broadcast are in it. */
+  #changedDb = 0;
   #isFlushScheduled = false;
   /** Whether the next `flush` invalidates all keys. */
   #invalidatesAll = false;
@@ -156,14 +160,14 @@ export class Tracking {
   /** Invalidates keys that have changed in another shard. `writerOf` finds the client that a label names. */
   changedElsewhere(
     shard: number,
-    changes: Iterable<{ readonly key: Buffer | undefined; readonly label: string }>,
+    changes: Iterable<{ readonly db: number; readonly key: Buffer | undefined; readonly label: string }>,
     writerOf: (label: string) => ReplyWriter | undefined,
   ): void {
     this.flush();
     let isFlushed = false;
-    for (const { key, label } of changes) {
+    for (const { db, key, label } of changes) {
       if (key === undefined) isFlushed = true;
-      else this.#changed(key.toString("latin1"), label === "" ? undefined : writerOf(label));
+      else this.#changed(db, key.toString("latin1"), label === "" ? undefined : writerOf(label), true);
     }
     this.#broadcast(true);
     if (isFlushed) this.flushedElsewhere(shard);
@@ -231,7 +235,7 @@ export class Tracking {
       const all = new Invalidation([...changed.keys()].sort());
       for (const tracker of trackers) {
         const { noLoop, out, spansShards } = tracker;
-        if (isFromOtherShard && !spansShards) continue;
+        if ((isFromOtherShard && !spansShards) || !tracker.seesDatabase(this.#changedDb)) continue;
         if (noLoop && [...changed.values()].includes(out)) {
           const others = [...changed.keys()].filter((key) => changed.get(key) !== out);
           if (others.length > 0) tracker.sendInvalidation(new Invalidation(others.sort()));
@@ -279,9 +283,10 @@ export class Tracking {
     }
     let next = first === 0 ? 0 : reads.findLastIndex(({ changesBefore }) => changesBefore <= first) + 1;
     const lastFlush = changes.findLastIndex(({ key }) => key === undefined);
-    for (const [i, { key, event }] of changes.entries()) {
+    for (const [i, { db, key, event }] of changes.entries()) {
       // NOLOOP does not cover a key that had expired when the client's command found it.
-      if (key !== undefined) this.#changed(key.toString("latin1"), event === expiry ? undefined : by);
+      if (key !== undefined)
+        this.#changed(db, key.toString("latin1"), event === expiry ? undefined : by, false);
       else if (i === lastFlush && event === "replaced") this.#missedChanges();
       else if (i === lastFlush) this.#invalidateAll(event === "flushdb", by);
       for (; next < reads.length && reads[next]!.changesBefore <= first + i + 1; next++)
@@ -308,10 +313,12 @@ export class Tracking {
     }
   }
 
-  #changed(key: string, by: ReplyWriter | undefined): void {
+  #changed(db: number, key: string, by: ReplyWriter | undefined, isFromOtherShard: boolean): void {
+    if (db !== this.#changedDb && this.#parts.hasConfinedUsers()) this.#broadcast(isFromOtherShard);
+    this.#changedDb = db;
     if (this.prefixes.changed(key, by)) this.#flushSoon();
     this.#forwarded.changed(key, by);
-    this.#invalidate(key, by);
+    this.#invalidate(key, by, db);
   }
 
   /**
@@ -333,8 +340,11 @@ export class Tracking {
     });
   }
 
-  /** Sends an invalidation to every client that tracks the key, and stops tracking it. */
-  #invalidate(key: string, by: ReplyWriter | undefined): void {
+  /**
+   * Sends an invalidation to every client that tracks the key, and stops tracking it. After a change in database `db`,
+   * the clients that are confined to others continue to track it instead.
+   */
+  #invalidate(key: string, by: ReplyWriter | undefined, db?: number): void {
     const found = this.#readers.get(key);
     if (found === undefined) return;
     const readers = found instanceof Set ? found : [found];
@@ -343,9 +353,11 @@ export class Tracking {
     this.copies -= copies;
     this.#readersBytes -= key.length + readerBytes * copies;
     const message = new Invalidation([key]);
-    for (const { tracker } of readers)
-      if (tracker?.isOn && !tracker.isBroadcast && !(tracker.noLoop && tracker.out === by))
-        tracker.sendInvalidation(message);
+    for (const { tracker } of readers) {
+      if (!tracker?.isOn || tracker.isBroadcast) continue;
+      if (db !== undefined && !tracker.seesDatabase(db)) this.#track(key, tracker);
+      else if (!(tracker.noLoop && tracker.out === by)) tracker.sendInvalidation(message);
+    }
   }
 
   /** Evicts the oldest key from the table, which must not be empty, invalidating it as if it had changed. */

@@ -77,6 +77,8 @@ export interface ClientContext {
   readonly mayAnswerLater: boolean;
   readonly server: ServerContext;
 
+  /** Whether the client's user may learn which keys change in a database. */
+  seesDatabase(db: number): boolean;
   /** Sends a push message after the replies written so far, never inside one. */
   push(message: PushMessage): void;
   /** Like `push`, but sends the message again after any reply to a read that it overtakes. */

@@ -1,4 +1,5 @@
 import type { ActionArguments, ActionName, ReplyOf, RequestOf } from "../peers/actions/table.ts";
+import type { Requirement } from "../protocol/command-observer.ts";
 import type { Reply } from "../protocol/reply.ts";
 import type { ShardInfo } from "../protocol/shard-map.ts";
 import type { CallArgument } from "../replica/caller.ts";
@@ -27,6 +28,8 @@ export interface SharedState {
   readonly differences: readonly { readonly kind: string; readonly cause: string }[];
   /** Executes an internal command at a member of shard 0. */
   callHome(args: readonly CallArgument[]): Promise<Reply>;
+  /** If the cluster is sharded, rejects unless all shards confirm that they have reached an engine version. */
+  requireInAllShards(requirement: Requirement): Promise<void>;
   /** Copies the users of shard 0 to this member's shard, and waits until this member has them. */
   refreshUsers(): Promise<void>;
   /** Waits until all shards, and all reachable members, have the stored users. Rejects with an error that names those that lack them. */

@@ -96,8 +96,7 @@ function readUser({ args, source }: UserLine): ConfiguredUser | string {
   const user = new UserRules();
   const plainPasswords = new Map<string, string>();
   for (const [i, written] of rules.entries()) {
-    // Valkey writes alldbs for a user that may access all databases, as every user may here.
-    let rule = written.replace(/(?<=^|[( ])alldbs(?=$|[ )])/gi, "");
+    let rule = written;
     if (/^[<>]/.test(written)) {
       const hash = createHash("sha256").update(written.slice(1), "latin1").digest("hex");
       plainPasswords.set(hash, written.slice(1));

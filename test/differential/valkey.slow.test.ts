@@ -1,20 +1,11 @@
 import assert from "node:assert/strict";
-import { existsSync } from "node:fs";
 import { test } from "node:test";
 import { Chance } from "../support/chance.ts";
-import { requireRight } from "../support/programs.ts";
-import { startRedisFrom } from "../support/redis-server.ts";
+import { startRedisFrom, valkey9 } from "../support/redis-server.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { converse, testBesideRedis } from "../support/server-harness.ts";
 
 /** Compares the commands that Valkey has and Redis lacks. */
-const path = process.env.KVORUM_TESTS_VALKEY_9 ?? "";
-const valkey = requireRight(
-  existsSync(path),
-  "compare with Valkey 9 unless KVORUM_TESTS_VALKEY_9 is the path of its valkey-server",
-  "unit tests cover these commands",
-);
-
 testBesideRedis(
   {
     "HSETEX with NX and XX": ["nx", "xx", "nx nx", "nx xx", "xx fnx", "fxx nx", "ex 60 xx"].flatMap(
@@ -94,7 +85,7 @@ testBesideRedis(
       ...["commandlog reset large-request", "commandlog len large-request"],
     ],
   },
-  { path, ...valkey },
+  valkey9,
 );
 
 /** Searches random places with a random polygon, which may be concave or cross itself. */
@@ -113,8 +104,8 @@ function polygonSearches(chance: Chance): string[] {
   ];
 }
 
-test("CLIENT INFO shows the capabilities that a client has declared", valkey, async () => {
-  await using theirs = await startRedisFrom(path);
+test("CLIENT INFO shows the capabilities that a client has declared", valkey9, async () => {
+  await using theirs = await startRedisFrom(valkey9.path);
   await using ours = await LiveServer.start();
   const lines = ["client capa unknown", "client info", "client capa unknown REDIRECT", "client info"];
   for (const { port } of [theirs, ours])

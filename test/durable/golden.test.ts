@@ -95,6 +95,7 @@ const inSnapshot: readonly (readonly [number, readonly (string | Buffer)[]])[] =
   [0, ["HSET", "indexed:valid", "n", "1"]],
   [0, ["HSET", "indexed:invalid", "n", "one"]],
   [0, ["BF.INSERT", "filter", "CAPACITY", "2", "EXPANSION", "2000", "ITEMS", "a", "b", "c"]],
+  [0, ["KVORUM", "USER", "tenant", "on", "~*", "+@all", "db=4,5", "(resetdbs +ping)"]],
 ];
 /** Commands from a client of another member that has not got its reply yet. */
 const waiting: readonly (readonly string[])[] = [
@@ -141,6 +142,7 @@ const inLog: readonly (readonly [number, readonly (string | Buffer)[]])[] = [
       ...["15", "*1\r\n$4\r\nELSE\r\n", "15", "*3\r\n$3\r\nSET\r\n$6\r\nchosen\r\n$1\r\nv\r\n"],
     ],
   ],
+  [4, ["KVORUM", "AS", "tenant", "EVAL", "redis.call('set', 'denial', redis.pcall('select', 0).err)", "0"]],
   [7, ["INCRBYFLOAT", "float", "0.1"]],
   [7, ["SET", "due", "v", "PX", "1"]],
 ];

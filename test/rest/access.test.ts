@@ -284,3 +284,21 @@ test("a closing port answers the requests that have arrived, and does not begin 
   );
   assert.deepEqual([engine.keyspaces[0]!.count(), server.clients.size], [1, 0]);
 });
+
+test("a user who is confined to a database selects it in each pipeline", async (t) => {
+  const { open, admin } = await start(t, { requirepass: "secret" });
+  await admin("SET k private");
+  await admin("ACL SETUSER shop on >pw ~* +@all db=3");
+  const [http, shop] = [open(), bearer(tokenOf("shop", "pw"))];
+  const pipeline = JSON.stringify([
+    ["SELECT", 3],
+    ["INCR", "k"],
+    ["MOVE", "k", 0],
+  ]);
+  const denied = { error: "NOPERM No permissions to access database" };
+  assert.equal(
+    await http.call("POST /pipeline", shop, pipeline),
+    `200 ${JSON.stringify([{ result: "OK" }, { result: 1 }, denied])}`,
+  );
+  assert.match(await http.call("POST /get/k", shop), /^4\d\d .*access database/);
+});

@@ -21,6 +21,17 @@ export const redis8: Program = {
   ),
 };
 
+const valkey9Path = process.env.KVORUM_TESTS_VALKEY_9 ?? "";
+/** Options for the tests that compare with Valkey 9. */
+export const valkey9: Program = {
+  path: valkey9Path,
+  ...requireRight(
+    existsSync(valkey9Path),
+    "compare with Valkey 9 unless KVORUM_TESTS_VALKEY_9 is the path of its valkey-server",
+    "unit tests cover these commands",
+  ),
+};
+
 export interface RedisServer extends AsyncDisposable {
   readonly port: number;
   readonly process: ChildProcess;

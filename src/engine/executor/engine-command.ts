@@ -107,4 +107,6 @@ export type EngineCommands = Readonly<Record<string, EngineCommand>>;
 export interface NewArguments {
   readonly since: Registration["since"];
   readonly areIn: (args: Arguments) => boolean;
+  /** What an error calls them, if the client has not sent the command itself. */
+  readonly what?: string;
 }

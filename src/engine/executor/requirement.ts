@@ -16,7 +16,9 @@ export function requirementOf(
   // The client has not sent an internal prefix such as KVORUM FOR.
   const { fullName } = command.inner;
   let newest = { since: versions?.since ?? queuedSince, what: fullName };
-  for (const { since, areIn } of [versions?.newArguments ?? []].flat())
-    if (since > newest.since && areIn(args)) newest = { since, what: `${fullName} with these arguments` };
+  for (const { since, areIn, what = `${fullName} with these arguments` } of [
+    versions?.newArguments ?? [],
+  ].flat())
+    if (since > newest.since && areIn(args)) newest = { since, what };
   return newest;
 }

@@ -99,6 +99,7 @@ interface Actions {
 
   // Users, settings and functions
   "locate-users": AtMember<Empty, { peer: string; digest: Digest; settings: Digest; functions: Digest }>;
+  "engine-version": AtLeader<Empty, { version: number }>;
   "compare-users": AtLeader<Empty, Empty>;
   "copy-users": AtLeader<Empty, { shards: readonly number[] }>;
   "copy-settings": AtLeader<Empty, { shards: readonly number[] }>;

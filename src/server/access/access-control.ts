@@ -5,6 +5,7 @@ import {
   clientDenialOf,
   denialMessage,
   deniedObject,
+  noDatabase,
   noUser,
   type User,
   userOf,
@@ -15,7 +16,7 @@ import { Arguments } from "../../protocol/arguments.ts";
 import { BulkList } from "../../protocol/bulk-list.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { needsUser } from "../../protocol/commands/prefixes.ts";
-import { commandOf, findCommand } from "../../protocol/commands/table.ts";
+import { commandNamed, commandOf, findCommand } from "../../protocol/commands/table.ts";
 import { KeptReplyWriter } from "../../protocol/kept-reply.ts";
 import { readWholeCommand } from "../../protocol/whole-command.ts";
 import type { ConfiguredUser } from "../../settings/acl-file.ts";
@@ -53,6 +54,7 @@ export class AccessControl {
   #isDefaultChanged = false;
   /** Whether every user has unrestricted permissions. */
   #isOpen = true;
+  #hasConfinedUsers = false;
   /** Whether the users were reloaded since the last `enforce`, so clients may have lost permissions. */
   #mustEnforce = false;
   /** Whether the users have ever been read from a completely loaded store. */
@@ -138,12 +140,26 @@ export class AccessControl {
       }
       this.#users = new Map([...all].sort(([a], [b]) => (a < b ? -1 : 1)));
       this.#isOpen = [...all.values()].every(({ isAll }) => isAll);
+      this.#hasConfinedUsers = all.values().some(({ databases }) => databases !== undefined);
       this.#mustEnforce = true;
       for (const { state } of this.#server.clients.values())
         if (this.#provisional.has(state) && this.needsLogin(this.#certifiedNames.get(state)))
           this.assignInitialUser(state);
     }
     return this.#users;
+  }
+
+  /** Whether any user is confined to databases. */
+  get hasConfinedUsers(): boolean {
+    void this.users;
+    return this.#hasConfinedUsers;
+  }
+
+  /** Whether a client may learn which keys change in a database. See `User.databases`. */
+  seesDatabase({ user: name }: ClientState, db: number): boolean {
+    if (!this.hasConfinedUsers) return true;
+    const user = this.#users.get(name);
+    return user !== undefined && (user.databases?.has(db) ?? true);
   }
 
   /** The etcd roles by name. */
@@ -349,7 +365,7 @@ export class AccessControl {
 
   /**
    * Applies ACL changes to connected clients. Disconnects those whose user was removed, those that receive
-   * pushes but must now authenticate, subscribers that have lost access to a channel, and key watchers whose
+   * pushes but must now authenticate, subscribers that have lost access to a channel, monitors that are now confined, and key watchers whose
    * permissions have changed. Watchers are checked again when they reconnect.
    */
   enforce(): void {
@@ -364,7 +380,11 @@ export class AccessControl {
       if (user === undefined && client.state.lastCommand === "acl|deluser") client.close("whenSent");
       else if (user === undefined || !mayKeepSubscriptions(user, client)) client.close("now");
       else if (this.isUnauthenticated(client.state) && receivesPushes(client)) client.close("now");
-      else if (this.#restricted.has(user.name) && watchesKeys(client)) client.close("now");
+      else if (
+        this.#restricted.has(user.name) &&
+        (watchesKeys(client) || (client.state.isMonitor && user.databases !== undefined))
+      )
+        client.close("now");
       else if (this.#restricted.has(user.name)) this.#checkBlockedCommand(client);
     }
     this.#restricted.clear();
@@ -377,6 +397,12 @@ export class AccessControl {
     const args = waiting.argumentsOf(origin);
     const refusal = args === undefined ? "" : this.refusalOf(client, findCommand(args)!, args);
     if (refusal !== "") waiting.dismiss(origin, refusal);
+    const { state, late, out } = client;
+    // LOCK ACQUIRE waits in the connection, which does not keep its arguments.
+    if (state.lastCommand === "lock|acquire" && !this.seesDatabase(state, state.db))
+      late.unblock(() =>
+        out.error(`NOPERM ${denialMessage(noDatabase, state.user, commandNamed(state.lastCommand)!)}`),
+      );
   }
 }
 

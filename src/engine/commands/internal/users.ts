@@ -1,9 +1,11 @@
 import { limits } from "../../../base/limits.ts";
-import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { EngineCommands, NewArguments } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { aclFileRows } from "../../state/stored-settings.ts";
+import { hasDatabaseRule } from "../../state/users/selector-rules.ts";
 import { UserRules } from "../../state/users/user-rules.ts";
 import { defaultRules, defaultUser } from "../../state/users/users.ts";
+import { introducedIn } from "../../version.ts";
 import { syntaxError } from "../shared/errors.ts";
 
 /**
@@ -14,10 +16,31 @@ import { syntaxError } from "../shared/errors.ts";
  *     KVORUM LOADUSERS …             replaces several users at once; see `loadUsers`
  */
 export const userCommands: EngineCommands = {
-  "kvorum|user": { run: user, since: 7, allocates: "request", event: "none" },
+  "kvorum|user": {
+    run: user,
+    since: 7,
+    newArguments: databaseRulesAt(3, 1),
+    allocates: "request",
+    event: "none",
+  },
   "kvorum|dropuser": { run: dropUser, since: 7, allocates: "none", event: "none" },
-  "kvorum|loadusers": { run: loadUsers, since: 8, allocates: "elements", event: "none" },
+  "kvorum|loadusers": {
+    run: loadUsers,
+    since: 8,
+    newArguments: databaseRulesAt(7, 2),
+    allocates: "elements",
+    event: "none",
+  },
 };
+
+/** The rules for databases in every `step`th argument from `first` on. Release 0.6.0 ignores them in a stored user. */
+function databaseRulesAt(first: number, step: number): NewArguments {
+  const areIn: NewArguments["areIn"] = (args) => {
+    for (let at = first; at < args.count; at += step) if (hasDatabaseRule(args.text(at))) return true;
+    return false;
+  };
+  return { since: introducedIn.databasePermissions, areIn, what: "db=, alldbs or resetdbs" };
+}
 
 const tooLarge = `TOO_LARGE a cluster may have ${limits.usersMax} users, each with ${limits.userBytesMax} bytes of rules`;
 

@@ -4,6 +4,7 @@ import type { Command } from "../../../protocol/commands/definition.ts";
 import { keySpecsOf } from "../../../protocol/commands/keys.ts";
 import { type DatabaseFinder, databaseFinderOf } from "../../../protocol/commands/named-databases.ts";
 import { commands } from "../../../protocol/commands/table.ts";
+import type { LeaseId } from "../leases.ts";
 import { leaseIdAt } from "./leased-keys.ts";
 import type { AclState } from "./permissions.ts";
 
@@ -21,6 +22,11 @@ export class AllowedDatabases {
     return this.#numbers.has(db);
   }
 
+  /** Whether all keys of a lease are in these databases. */
+  hasLease(id: LeaseId): boolean {
+    return this.#state.leasedKeys.areWithin(id, this.#numbers);
+  }
+
   /**
    * Returns undefined if a command stays within these databases while `db` is selected. Otherwise returns the
    * index of the argument that names another one, or 0 for the command as a whole.
@@ -31,7 +37,7 @@ export class AllowedDatabases {
     if (named !== undefined) return named;
     if (scope === "all" ? !this.#hasAll() : scope === "selected" && !this.has(db)) return 0;
     const lease = leaseAt === undefined ? undefined : leaseIdAt(args, leaseAt);
-    return lease === undefined || this.#state.leasedKeys.areWithin(lease, this.#numbers) ? undefined : 0;
+    return lease === undefined || this.hasLease(lease) ? undefined : 0;
   }
 
   /** The command itself rejects a database that does not exist. */
@@ -54,7 +60,7 @@ interface Use {
 }
 
 /** Returns the databases that a command uses, apart from those that its arguments name. */
-export function databaseScopeOf(command: Command): Use["scope"] {
+function databaseScopeOf(command: Command): Use["scope"] {
   const { usesDatabases, flushes, reaches } = command;
   if (usesDatabases !== undefined) return usesDatabases;
   if (flushes === "all" || reaches === "allKeys") return "all";

@@ -54,9 +54,12 @@ export class LeasedKeys {
 /** Returns the lease ID in argument `at`, or undefined if that is missing or not an integer. */
 export function leaseIdAt({ bytes, start, end, count }: Arguments, at: number): LeaseId | undefined {
   const number = count > at ? parseInt64(bytes, start[at]!, end[at]!) : undefined;
-  if (number === undefined) return undefined;
+  return number === undefined ? undefined : leaseIdOf(BigInt(number));
+}
+
+export function leaseIdOf(number: bigint): LeaseId {
   const id = Buffer.alloc(8);
-  viewOf(id).setBigInt64(0, BigInt(number));
+  viewOf(id).setBigInt64(0, number);
   return id;
 }
 

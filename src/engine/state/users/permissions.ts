@@ -50,6 +50,10 @@ export class Permissions {
   readonly isAll: boolean;
   /** Whether everything is allowed, except possibly the commands of `isOptionalForRoot`. This is etcd's root role. */
   readonly isRoot: boolean;
+  /** Like `isRoot`, but the selector may be confined to databases. */
+  readonly isRootInDatabases: boolean;
+  /** Undefined if all databases are allowed. */
+  readonly databases: AllowedDatabases | undefined;
   readonly #rules: SelectorRules;
   readonly #allowed: Uint8Array = new Uint8Array(commands.length);
   /** The IDs of the commands to which a rule other than `+@all` or `-@all` applies. */
@@ -59,23 +63,18 @@ export class Permissions {
   readonly #keys: KeyPatterns;
   readonly #leased: LeasedKeys;
   readonly #channels: readonly Pattern[];
-  /** Undefined if all databases are allowed. */
-  readonly #databases: AllowedDatabases | undefined;
 
   constructor(rules: SelectorRules, state: AclState, version: number) {
     this.#leased = state.leasedKeys;
-    this.#databases = rules.databases && new AllowedDatabases(rules.databases, state);
+    this.databases = rules.databases && new AllowedDatabases(rules.databases, state);
     this.#rules = rules;
     if (rules.allowsCommands) this.#allowed.fill(1);
     for (const rule of rules.commands) this.#apply(rule, version);
     this.#keys = new KeyPatterns(rules.keys);
     this.#channels = [...rules.channels].map(patternOf);
     const denied = commands.filter(({ id }) => this.#allowed[id] === 0);
-    this.isRoot =
-      rules.allowsKeys &&
-      rules.allowsChannels &&
-      rules.databases === undefined &&
-      denied.every(isOptionalForRoot);
+    this.isRootInDatabases = rules.allowsKeys && rules.allowsChannels && denied.every(isOptionalForRoot);
+    this.isRoot = this.isRootInDatabases && rules.databases === undefined;
     this.isAll = this.isRoot && denied.length === 0;
   }
 
@@ -120,7 +119,7 @@ export class Permissions {
     indexes?: IndexLookup,
   ): Denial | undefined {
     if (this.isAll) return undefined;
-    const at = this.#databases?.check(command, args, db);
+    const at = this.databases?.check(command, args, db);
     if (at !== undefined) return { reason: "database", at };
     if (this.#allowsSingleKey(command, args) || command.flags.includes("no_auth")) return undefined;
     if (!this.#allowsCommand(command, args)) return { reason: "command", at: 0 };
@@ -169,10 +168,6 @@ export class Permissions {
     for (let at = 1; at < end; at++)
       if (!this.allowsChannel(args.text(at), subscribes === "patterns")) return { reason: "channel", at };
     return undefined;
-  }
-
-  allowsDatabase(db: number): boolean {
-    return this.#databases?.has(db) ?? true;
   }
 
   /** Whether a channel may be used. A subscription pattern must appear in the rules literally. */

@@ -57,7 +57,8 @@ export class SelectorRules {
         this.#subcommands.clear();
         return "";
     }
-    if (isDatabaseRule(word) && rulesAt(this.#version).databasePermissions) return this.#setDatabases(word);
+    if (/^(?:db=|alldbs$|resetdbs$)/.test(word) && rulesAt(this.#version).databasePermissions)
+      return this.#setDatabases(word);
     if (word.startsWith("~") || word.startsWith("%")) return this.#addKeys(rule);
     if (word.startsWith("&")) return this.#addChannels(rule.slice(1));
     if (!/^[+-]@?[^@|]/.test(word) || hasSpace(word, this.#version)) return wrongSyntax;
@@ -148,8 +149,9 @@ export class SelectorRules {
   }
 }
 
-export function isDatabaseRule(rule: string): boolean {
-  return /^(?:db=|alldbs$|resetdbs$)/i.test(rule);
+/** Whether a rule, a selector or the text of a user contains `db=`, `alldbs` or `resetdbs`. */
+export function hasDatabaseRule(text: string): boolean {
+  return /(?:^| )\(?(?:db=|(?:all|reset)dbs\b)/i.test(text);
 }
 
 /** The prefix of a key pattern, indexed by its access bits. */

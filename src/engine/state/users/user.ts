@@ -16,6 +16,11 @@ export interface User {
   readonly isAll: boolean;
   /** Whether the user has etcd's root role, and may use any session. */
   readonly isRoot: boolean;
+  /**
+   * The databases whose keyspace events and invalidations the user gets; undefined for all. A selector with neither a
+   * database rule nor a key pattern, such as `(+ping)`, adds none.
+   */
+  readonly databases: ReadonlySet<number> | undefined;
 }
 
 export function userOf(
@@ -33,7 +38,16 @@ export function userOf(
     permissions,
     isAll: permissions.some(({ isAll }) => isAll),
     isRoot: permissions.some(({ isRoot }) => isRoot),
+    databases: databasesOf(rules),
   };
+}
+
+function databasesOf({ hasDatabaseRules, selectors }: UserRules): Set<number> | undefined {
+  const hasKeysInAll = selectors.some(
+    ({ databases, allowsKeys, keys }) => !databases && (allowsKeys || keys.size > 0),
+  );
+  if (!hasDatabaseRules || hasKeysInAll) return undefined;
+  return new Set(selectors.flatMap(({ databases = [] }) => [...databases]));
 }
 
 /**
@@ -80,7 +94,7 @@ export function clientDenialOf(
 }
 
 const reasons: readonly Denial["reason"][] = ["database", "command", "key", "channel"];
-const noDatabase: Denial = { reason: "database", at: 0 };
+export const noDatabase: Denial = { reason: "database", at: 0 };
 /** The denial for a user that was deleted. */
 export const noUser: Denial = { reason: "command", at: 0 };
 

@@ -1,6 +1,7 @@
 import { isTransient, KvorumError } from "../../../base/errors.ts";
 import type { ReplyOf } from "../../../peers/actions/table.ts";
 import { finishesWithin, poll, retry } from "../../../platform/retry.ts";
+import type { Requirement } from "../../../protocol/command-observer.ts";
 import { type Reply, ReplyError } from "../../../protocol/reply.ts";
 import { homeShard } from "../../../protocol/shard-map.ts";
 import { type CallArgument, catchUp } from "../../../replica/caller.ts";
@@ -71,6 +72,7 @@ export class Reconciler implements SharedState, ShardTask {
       this.#pollAtMs = Number.NEGATIVE_INFINITY;
       return {};
     });
+    requests.onLeaderAction("engine-version", () => ({ version: parts.server.replica.store.version }));
     requests.onLeaderAction("set-script-time", ({ ms }) =>
       parts.own.call("KVORUM", "SCRIPTTIME", ms).then(() => ({})),
     );
@@ -93,6 +95,22 @@ export class Reconciler implements SharedState, ShardTask {
     return this.#home.call(args);
   }
 
+  async requireInAllShards({ since, what }: Requirement): Promise<void> {
+    const { directory, own } = this.#parts;
+    if (!own.state.isSharded) return;
+    await directory.refresh();
+    const confirm = async (shard: number): Promise<void> => {
+      // Release 0.6.0 does not know this action.
+      const reply = await this.#retry(() => directory.ask(shard, "engine-version")).catch(() => undefined);
+      if (reply === undefined || reply.version < since)
+        throw new KvorumError(
+          "ERR",
+          `'${what}' needs engine version ${since}, which shard ${shard} has not confirmed: upgrade all its members, and check that it has a leader`,
+        );
+    };
+    await Promise.all(directory.map.map(({ shard }) => confirm(shard)));
+  }
+
   async refreshUsers(): Promise<void> {
     await this.#askToCopy("users", this.#parts.own.number, this.#deadlineMs());
     await this.#catchUp();
@@ -111,22 +129,14 @@ export class Reconciler implements SharedState, ShardTask {
   }
 
   async spreadScriptTime(ms: number): Promise<void> {
-    const {
-      directory,
-      own,
-      server: { clock },
-    } = this.#parts;
-    const timeoutMs = this.#deadlineMs() - clock.monotonicMs();
-    const options = { timeoutMs, backoff: { minMs: retryMs }, retriesAfter: isTransient };
+    const { directory, own } = this.#parts;
     const setIn = (shard: number): Promise<unknown> =>
-      retry(clock, options, () => directory.ask(shard, "set-script-time", { ms })).catch(
-        ({ code }: KvorumError) => {
-          throw new KvorumError(
-            "UNDER_REPLICATED",
-            `shard ${shard} has not confirmed the change (${code}): repeat the command`,
-          );
-        },
-      );
+      this.#retry(() => directory.ask(shard, "set-script-time", { ms })).catch(({ code }: KvorumError) => {
+        throw new KvorumError(
+          "UNDER_REPLICATED",
+          `shard ${shard} has not confirmed the change (${code}): repeat the command`,
+        );
+      });
     await Promise.all(directory.map.map(({ shard }) => shard === own.number || setIn(shard)));
   }
 
@@ -177,6 +187,13 @@ export class Reconciler implements SharedState, ShardTask {
   #deadlineMs(): number {
     const { clock, settings } = this.#parts.server;
     return clock.monotonicMs() + Math.max(timeoutMsMin, settings.writeTimeoutMs);
+  }
+
+  /** Repeats a request to another shard while it fails transiently, for as long as a copy may take. */
+  #retry<T>(ask: () => Promise<T>): Promise<T> {
+    const { clock } = this.#parts.server;
+    const timeoutMs = this.#deadlineMs() - clock.monotonicMs();
+    return retry(clock, { timeoutMs, backoff: { minMs: retryMs }, retriesAfter: isTransient }, ask);
   }
 
   /** Tells the other shards of a change that no client waits for, such as a file that was loaded at startup. */
