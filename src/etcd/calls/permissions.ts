@@ -1,3 +1,5 @@
+import type { AllowedDatabases } from "../../engine/state/users/allowed-databases.ts";
+import { leaseIdOf } from "../../engine/state/users/leased-keys.ts";
 import type { KeyRange } from "../../watches/contract.ts";
 import { rangeOf } from "../watch/key-watch.ts";
 
@@ -10,14 +12,23 @@ interface Grant {
   readonly access: number;
 }
 
+/** The ACL rules for databases that apply to a user's etcd calls. */
+interface Confinement {
+  readonly databases: AllowedDatabases;
+  /** Returns the database of the etcd API, which may change during a call. */
+  readonly etcdDatabase: () => number;
+}
+
 /** The key permissions of a user without the role "root". */
 export class KeyPermissions {
   readonly user: string;
   readonly roles: readonly string[];
   readonly #readable: readonly KeyRange[];
   readonly #writable: readonly KeyRange[];
+  readonly #confinement: Confinement | undefined;
 
-  constructor(user: string, roles: readonly string[], grants: readonly Grant[]) {
+  constructor(user: string, roles: readonly string[], grants: readonly Grant[], confinement?: Confinement) {
+    this.#confinement = confinement;
     this.user = user;
     this.roles = roles;
     const sorted = [...grants].sort((a, b) => a.range.from.compare(b.range.from));
@@ -27,16 +38,31 @@ export class KeyPermissions {
     this.#writable = rangesFor(WRITE);
   }
 
+  get isConfined(): boolean {
+    return this.#confinement !== undefined;
+  }
+
+  /** Whether the user may use the database of the etcd API. */
+  get hasDatabase(): boolean {
+    return this.#confinement?.databases.has(this.#confinement.etcdDatabase()) ?? true;
+  }
+
+  /** Whether the user may use the databases of all keys of a lease. */
+  hasLease(id: bigint): boolean {
+    return this.#confinement?.databases.hasLease(leaseIdOf(id)) ?? true;
+  }
+
   /** Whether these permissions cover every key that `others` do. */
   include(others: KeyPermissions): boolean {
     return (
+      this.hasDatabase &&
       others.#readable.every((range) => covers(this.#readable, range)) &&
       others.#writable.every((range) => covers(this.#writable, range))
     );
   }
 
   reads(key: Buffer, end: Buffer = none): boolean {
-    return covers(this.#readable, rangeOf({ key, range_end: end }));
+    return this.hasDatabase && covers(this.#readable, rangeOf({ key, range_end: end }));
   }
 
   writes(key: Buffer, end: Buffer = none): boolean {

@@ -3,8 +3,10 @@ import type { LeaseHolders } from "../../server/lease-holders.ts";
 import type { ResponseEncoder } from "../calls/answers.ts";
 import type { Call, Method, RequestStream } from "../calls/call.ts";
 import type { Client } from "../calls/client.ts";
+import type { KeyPermissions } from "../calls/permissions.ts";
 import { decode } from "../messages/codec.ts";
 import { stored } from "./kv.ts";
+import { denied } from "./permission-checks.ts";
 import { type Answering, unary } from "./unary.ts";
 
 export function leaseService(
@@ -57,6 +59,18 @@ class KeepAlives implements RequestStream {
   }
 
   message(bytes: Buffer, from: number, to: number): void {
+    const { permissions } = this.#call.pass;
+    if (permissions?.isConfined) this.#renewIfAllowed(permissions, bytes, from, to);
+    else this.#renew(bytes, from, to);
+  }
+
+  #renewIfAllowed(permissions: KeyPermissions, bytes: Buffer, from: number, to: number): void {
+    const { ID } = decode("LeaseKeepAliveRequest", bytes, from, to);
+    if (permissions.hasLease(ID)) this.#renew(bytes, from, to);
+    else this.refused(denied);
+  }
+
+  #renew(bytes: Buffer, from: number, to: number): void {
     this.#pending++;
     this.#call.client.submit("leasekeepalive", bytes, from, to, this);
   }

@@ -40,8 +40,8 @@ export function withPermissionCheck(method: Method, permissions: KeyPermissions)
   if (method.isForAllUsers) return method;
   const { answer, request } = method;
   const rule = rules[request] as Rule<MessageName> | undefined;
-  if (rule === undefined) throw denied;
-  // Streaming requests pass through here. The Watch service checks each watch when it is created.
+  if (rule === undefined || !permissions.hasDatabase) throw denied;
+  // Streaming requests pass through here. Their services check each watch and each renewal.
   if (answer === undefined) return method;
   return {
     ...method,
@@ -54,12 +54,12 @@ export function withPermissionCheck(method: Method, permissions: KeyPermissions)
       const writer = new ProtobufWriter();
       encode(request, message as Draft<MessageName>, writer);
       const checked = writer.take();
-      const leases = new Set(leasesOf(request, message).filter((id) => id !== 0n));
+      const leases = new Set(leasesOf(request, message, permissions).filter((id) => id !== 0n));
       if (leases.size === 0) {
         answer(call, checked, 0, checked.length);
         return;
       }
-      mayUseLeases(call, leases, (key) =>
+      mayUseLeases(call, leases, permissions, (key) =>
         request === "LeaseTimeToLiveRequest" ? permissions.reads(key) : permissions.writes(key),
       )
         .then(() => answer(call, checked, 0, checked.length))
@@ -110,7 +110,7 @@ function queueRange(name: Buffer): [key: Buffer, end: Buffer] {
 }
 
 /** Returns the IDs of the leases whose keys a request affects or reveals. ID 0 means no lease. */
-function leasesOf(name: MessageName, message: unknown): bigint[] {
+function leasesOf(name: MessageName, message: unknown, permissions: KeyPermissions): bigint[] {
   switch (name) {
     case "PutRequest":
     case "LockRequest":
@@ -122,14 +122,14 @@ function leasesOf(name: MessageName, message: unknown): bigint[] {
       const { success, failure } = message as Message<typeof name>;
       return [...success, ...failure].flatMap(({ request_put, request_txn }) => [
         request_put?.lease ?? 0n,
-        ...(request_txn === undefined ? [] : leasesOf(name, request_txn)),
+        ...(request_txn === undefined ? [] : leasesOf(name, request_txn, permissions)),
       ]);
     }
     case "LeaseRevokeRequest":
       return [(message as Message<typeof name>).ID];
     case "LeaseTimeToLiveRequest": {
       const { ID, keys } = message as Message<typeof name>;
-      return keys ? [ID] : [];
+      return keys || !permissions.hasLease(ID) ? [ID] : [];
     }
     default:
       return [];
@@ -137,18 +137,19 @@ function leasesOf(name: MessageName, message: unknown): bigint[] {
 }
 
 /**
- * Rejects with "permission denied" if one of the leases has a key for which `mayUse` returns false. Using a
+ * Rejects with "permission denied" if one of the leases has a key in a forbidden database, or one for which `mayUse` returns false. Using a
  * lease affects its keys, which are deleted with it.
  */
 async function mayUseLeases(
   { client }: Call,
   ids: Iterable<bigint>,
+  permissions: KeyPermissions,
   mayUse: (key: Buffer) => boolean,
 ): Promise<void> {
   for (const ID of ids) {
     const { response } = await client.request("leasetimetolive", { ID, keys: true });
-    if (!response.keys.every(mayUse)) throw denied;
+    if (!permissions.hasLease(ID) || !response.keys.every(mayUse)) throw denied;
   }
 }
 
-const denied = new EtcdError(codes.permissionDenied, "etcdserver: permission denied");
+export const denied: EtcdError = new EtcdError(codes.permissionDenied, "etcdserver: permission denied");

@@ -6,7 +6,7 @@ import type { ServerContext } from "../../server/context.ts";
 import type { Method } from "../calls/call.ts";
 import { KeyPermissions } from "../calls/permissions.ts";
 import { codes, EtcdError } from "../calls/status.ts";
-import type { Draft, Message } from "../messages/schema.ts";
+import type { Message } from "../messages/schema.ts";
 import { rangeOf } from "../watch/key-watch.ts";
 import { type Answering, unary, userChange } from "./unary.ts";
 
@@ -79,10 +79,18 @@ export class Roles {
     return [...new Set([root, ...this.#names])].filter((name) => has(user, name)).sort();
   }
 
-  /** Returns the key permissions of a user without the role "root". */
+  /**
+   * Returns the key permissions of a user without the role "root". A selector that is restricted only to databases
+   * grants all keys in them. Roles apply within the databases of the root selector.
+   */
   permissionsOf(user: User): KeyPermissions {
     const roles = this.of(user);
-    const permissions = roles.flatMap((name) => permissionsOf(this.#requireRole(name)));
+    const etcdDatabase = (): number => this.#etcdDatabase;
+    const owner = user.permissions.find((one) => one.isRootInDatabases && one.databases!.has(etcdDatabase()));
+    const { databases } = owner ?? user.permissions[0]!;
+    const permissions = owner
+      ? [everything]
+      : roles.flatMap((name) => permissionsOf(this.#requireRole(name)));
     return new KeyPermissions(
       Buffer.from(user.name, "latin1").toString(),
       roles,
@@ -90,17 +98,25 @@ export class Roles {
         const range = rangeOf(permission);
         return range === undefined ? [] : [{ range, access: accessOf(permission) }];
       }),
+      databases && { databases, etcdDatabase },
     );
   }
 
   async grant(user: User, role: string): Promise<void> {
     if (role !== root) this.#requireRole(role);
-    await changeUser(this.#server, user.name, role === root ? rootRules : [grantOf(role)]);
+    const toRoot = user.rules.hasDatabaseRules ? [...rootRules, "alldbs"] : rootRules;
+    await changeUser(this.#server, user.name, role === root ? toRoot : [grantOf(role)]);
   }
 
   async revoke(user: User, role: string): Promise<void> {
     if (!has(user, role)) throw notGranted;
     await changeUser(this.#server, user.name, role === root ? revokeRootRules : [`-${grantOf(role)}`]);
+  }
+
+  /** The database in which a request that arrives now will be executed. */
+  get #etcdDatabase(): number {
+    const { etcdDatabase, settings, replica } = this.#server;
+    return etcdDatabase.isPending ? settings.etcdDatabase : replica.store.etcdDatabase;
   }
 
   get #names(): string[] {
@@ -123,7 +139,7 @@ type Permission = Message<"Permission">;
 /** Converts etcd's permission types READ, WRITE and READWRITE (0, 1, 2) into the bit masks 1, 2 and 3. */
 export const accessOf = ({ permType }: Pick<Permission, "permType">): number => permType + 1;
 const readWrite = 2;
-const everything: Draft<"Permission"> = { permType: readWrite, range_end: Buffer.from([0]) };
+const everything: Permission = { permType: readWrite, key: Buffer.alloc(0), range_end: Buffer.from([0]) };
 
 /** The ACL rules that grant the role "root". `revokeRootRules` revokes it. */
 export const rootRules: readonly string[] = ["allkeys", "allchannels", "allcommands"];
