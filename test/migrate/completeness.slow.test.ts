@@ -102,10 +102,17 @@ test("all databases of a Valkey cluster are copied, with each node's users", val
   const { code, stderr } = await importFrom(url, target.port, "--verify");
   deepEqual(stderr.split("\n"), [
     'missing in the cluster, 1 key: "a" in database 9',
-    "users with a rule that kvorum cannot enforce (db=9), 1 user: tenant",
+    "users missing in the cluster, 1 user: tenant",
     "",
   ]);
   equal(code, 1);
+  await nine.call("ACL", "SETUSER", "tenant", "(resetdbs +ping)", "(~shared +get)");
+  match((await importFrom(url, target.port)).stdout, /users created: tenant/);
+  match(
+    String(await ours.call("ACL", "LIST")),
+    / db=9 \+@all \(resetchannels resetdbs -@all \+ping\) \(~shared resetchannels -@all \+get\)/,
+  );
+  equal((await importFrom(url, target.port, "--verify")).code, 0);
 });
 
 test("leases of a kvorum become TTLs, and import and export say so", async () => {

@@ -91,7 +91,7 @@ test("a user is not created without a restriction or role of the source, or for 
   t.mock.getter(parts.cluster, "certifiedName", () => "operator");
   await call("ETCD ROLEADD team range:61:62=3");
   const before = [await call("ACL LIST"), await call("ETCD ROLES")];
-  const users = { tenant: "on ~* +@all db=9", member: "on role:team", operator: "on +get" };
+  const users = { tenant: "on ~* +@all unknown-rule", member: "on role:team", operator: "on +get" };
   await transferAccounts(accountsOf(users, { team: "range:61:62=1" }), parts, "copy");
   assert.deepEqual(problemsOf(report), [
     "roles with other permissions in the cluster, 1 role: team",

@@ -16,10 +16,7 @@ export interface Translation {
   readonly unsupported: string;
 }
 
-/**
- * Rules that have no effect in kvorum, where RESTORE always validates its payload and every user may access
- * all databases.
- */
+/** Rules that have no effect: RESTORE always validates its payload, and a new user may access all databases. */
 const withoutEffect: ReadonlySet<string> = new Set(["sanitize-payload", "skip-sanitize-payload", "alldbs"]);
 
 /** Translates the rules of ACL LIST. Never drops a rule that restricts something a kvorum client can do. */
@@ -58,7 +55,7 @@ export function permissionsInRedis70({ isOn, selectors }: UserRules): string {
   const known = commands.filter(
     ({ since, children }) => Number.parseFloat(since) <= 7 && children.length === 0,
   );
-  const effects = selectors.map(({ keyText, channelText, allowsCommands, commands: rules }) => {
+  const effects = selectors.map(({ keyText, channelText, databaseText, allowsCommands, commands: rules }) => {
     const allowed = known.map((command) => {
       const { fullName } = command;
       const names = [fullName, fullName.split("|")[0], ...categoriesOf(command).map((name) => `@${name}`)];
@@ -67,7 +64,7 @@ export function permissionsInRedis70({ isOn, selectors }: UserRules): string {
     const firstArguments = rules.filter(
       (rule) => rule.includes("|") && commandNamed(rule.slice(1)) === undefined,
     );
-    return [keyText, channelText, allowed, firstArguments.sort()];
+    return [keyText, channelText, databaseText, allowed, firstArguments.sort()];
   });
   return JSON.stringify([isOn, effects]);
 }
