@@ -4,6 +4,7 @@ import "uplot/dist/uPlot.min.css";
 import { DeletePage } from "./bulk/delete.tsx";
 import { MemoryPage } from "./bulk/memory.tsx";
 import { cluster } from "./cluster/cluster.ts";
+import { userDatabases } from "./cluster/databases.ts";
 import { healthOf } from "./cluster/health.ts";
 import { login } from "./cluster/login.ts";
 import { ConsolePage } from "./console/console.tsx";
@@ -46,6 +47,7 @@ const views = {
 function Dashboard() {
   const { failure, info, members, sharding } = useSignal(cluster);
   const { user, credentials, isAsking } = useSignal(login);
+  const { isLoaded } = useSignal(userDatabases);
   const name = viewOf(useHash());
   const listed = Object.hasOwn(views, name) ? views[name as keyof typeof views] : views.cluster;
   const [tab, View] = name === "delete" ? [views.keys, DeletePage] : [listed, listed.show];
@@ -94,7 +96,7 @@ function Dashboard() {
         )}
         <UnfinishedWork isHidden={isUnauthenticated} />
         {showsView ? (
-          <View key={credentials} />
+          isLoaded && <View key={credentials} />
         ) : isUnauthenticated ? (
           <LoginPage />
         ) : (
@@ -115,4 +117,5 @@ function Dashboard() {
 }
 
 cluster.start();
+userDatabases.start();
 render(<Dashboard />, document.getElementById("page")!);

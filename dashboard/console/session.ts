@@ -1,6 +1,7 @@
 import type { CommandHelp, ConsoleInput, ConsoleLine, ConsoleState } from "../../src/http/api.ts";
 import { ask, Failure, isError, post, readLines } from "../cluster/ask.ts";
 import { cluster } from "../cluster/cluster.ts";
+import { userDatabases } from "../cluster/databases.ts";
 import { login } from "../cluster/login.ts";
 import { number } from "../parts/format.ts";
 import { Signal } from "../parts/signal.ts";
@@ -144,12 +145,18 @@ class Session extends Signal {
   async #read(base: string, signal: AbortSignal, opened: (token: string | undefined) => void): Promise<void> {
     let reason = "the connection was lost, or output arrived faster than it could be read";
     try {
-      await readLines<ConsoleLine>(base, "console", { db: this.state.db }, signal, (line) => {
-        if (signal.aborted) return;
-        if ("closed" in line) reason = line.closed;
-        else this.#receive(line);
-        if ("opened" in line) opened(line.opened);
-      });
+      await readLines<ConsoleLine>(
+        base,
+        "console",
+        { db: userDatabases.nearest(this.state.db) },
+        signal,
+        (line) => {
+          if (signal.aborted) return;
+          if ("closed" in line) reason = line.closed;
+          else this.#receive(line);
+          if ("opened" in line) opened(line.opened);
+        },
+      );
     } catch (error) {
       if (!signal.aborted && this.member === "") this.failure = error;
     }

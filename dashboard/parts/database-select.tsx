@@ -1,4 +1,5 @@
 import { cluster } from "../cluster/cluster.ts";
+import { userDatabases } from "../cluster/databases.ts";
 import { useSignal } from "./signal.ts";
 
 interface DatabaseSelectProps {
@@ -10,7 +11,7 @@ interface DatabaseSelectProps {
 const defaultDatabases = 16;
 const databasesMax = 256;
 
-/** A drop-down list of the databases. Without the INFO permission, it lists all that may exist. */
+/** A drop-down list of the user's databases. Without the INFO permission, it lists all that may exist. */
 export function DatabaseSelect({ db, choose, disabled = false }: DatabaseSelectProps) {
   const { bestOverview } = useSignal(cluster);
   const length = bestOverview ? (bestOverview.databases ?? defaultDatabases) : databasesMax;
@@ -19,7 +20,7 @@ export function DatabaseSelect({ db, choose, disabled = false }: DatabaseSelectP
       {...{ "aria-label": "Database", value: db, disabled }}
       onChange={(event) => choose(Number(event.currentTarget.value))}
     >
-      {[...new Set([...Array(length).keys(), db])].map((index) => (
+      {[...new Set([...(userDatabases.allowed ?? Array(length).keys()), db])].map((index) => (
         <option key={index} value={index}>
           db {index}
         </option>

@@ -1,4 +1,5 @@
 import { useLayoutEffect } from "preact/hooks";
+import { userDatabases } from "../cluster/databases.ts";
 import { type Bytes, byteOf, encode, hex } from "./bytes.ts";
 import { viewState } from "./retained.ts";
 import { Signal, useSignal } from "./signal.ts";
@@ -85,9 +86,9 @@ export function parseQueueUrl(
   return { ...parseKeyUrl(path), state, group: group && percentDecoded(group) };
 }
 
-/** The inverse of `keyUrl`, `memoryUrl` and `queueUrl`. Any other fragment selects database 0. */
+/** The inverse of `keyUrl`, `memoryUrl` and `queueUrl`. Any other fragment selects the user's first database. */
 export function parseKeyUrl(hash: string): { readonly db: number; readonly key: Bytes | undefined } {
-  const [, db = 0, key] = /^#\w+\/(\d{1,10})(?:\/(.*))?$/s.exec(hash) ?? [];
+  const [, db = userDatabases.nearest(0), key] = /^#\w+\/(\d{1,10})(?:\/(.*))?$/s.exec(hash) ?? [];
   return { db: Number(db), key: key && percentDecoded(key) };
 }
 

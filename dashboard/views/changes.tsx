@@ -2,6 +2,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import type { Value } from "../../src/http/api.ts";
 import { Failure, follow } from "../cluster/ask.ts";
 import { cluster } from "../cluster/cluster.ts";
+import { userDatabases } from "../cluster/databases.ts";
 import { typeLabel } from "../keys/types.tsx";
 import { type Bytes, bytesOf } from "../parts/bytes.ts";
 import { DatabaseSelect } from "../parts/database-select.tsx";
@@ -41,7 +42,7 @@ function Changes() {
   const hasLeader = useSignal(cluster).info?.leader !== undefined;
   const [text, setText] = useRetained("changes prefix", "");
   const [prefix, setPrefix] = useState(text);
-  const [db, setDb] = useRetained("changes database", cluster.unsplitDatabase);
+  const [db, setDb] = useRetained("changes database", userDatabases.nearest(cluster.unsplitDatabase));
   const [isOn, setOn] = useState(true);
   const [changes, setChanges] = useState<readonly Change[]>([]);
   const [error, setError] = useState<unknown>();

@@ -211,6 +211,12 @@ export interface ClusterEvent {
   readonly text: string;
 }
 
+/** The response to GET /api/user, which needs no permission. */
+export interface UserInfo {
+  /** The existing databases to which ACL rules confine the user, in ascending order; absent if they do not. */
+  readonly databases?: readonly number[];
+}
+
 /** A command argument or a string in a reply. Bytes that are not valid UTF-8 are base64-encoded. */
 export type Text = string | { readonly base64: string };
 

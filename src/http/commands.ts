@@ -6,7 +6,7 @@ import { type Reply, ReplyError } from "../protocol/reply.ts";
 import type { RequestArgument } from "../protocol/request-encoder.ts";
 import { loginOf, senderOf } from "../server/access/http-login.ts";
 import type { ServerContext } from "../server/context.ts";
-import type { CommandsRequest, CommandsResponse, FollowLine, Text } from "./api.ts";
+import type { CommandsRequest, CommandsResponse, FollowLine, Text, UserInfo } from "./api.ts";
 import { HttpError } from "./http-error.ts";
 import { InnerClient } from "./inner-client.ts";
 import { bytesOf, isObject, isText, jsonOf } from "./json.ts";
@@ -98,6 +98,19 @@ export async function logIn(
   }
   if (select instanceof ReplyError) throw new HttpError(400, select.message);
   return Number([...(hello as ReadonlyMap<Reply, Reply>)].find(([name]) => String(name) === "id")![1]);
+}
+
+/** Describes the user who sent a request. Rejects with `HttpError` if it is unauthenticated. */
+export async function describeSender(
+  server: ServerContext,
+  request: IncomingMessage,
+  stream: Stream,
+): Promise<UserInfo> {
+  const name = await senderOf(server, request, stream);
+  if (name === undefined) throw unauthenticated;
+  const allowed = server.access.users.get(name)?.databases;
+  const existing = Array(server.engineSettings.databases).keys();
+  return allowed === undefined ? {} : { databases: existing.filter((db) => allowed.has(db)).toArray() };
 }
 
 async function readCommandsRequest(

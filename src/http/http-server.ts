@@ -16,7 +16,7 @@ import {
 } from "../server/access/http-login.ts";
 import { etcdHealth, unreadiness } from "../server/cluster/readiness.ts";
 import type { ServerContext } from "../server/context.ts";
-import { executeCommands, follow } from "./commands.ts";
+import { describeSender, executeCommands, follow } from "./commands.ts";
 import { Consoles } from "./consoles.ts";
 import { dashboardFile, dashboardHeaders } from "./dashboard-files.ts";
 import { HttpError } from "./http-error.ts";
@@ -217,6 +217,8 @@ export class HttpServer {
         const query = new URL(request.url!, "http://node").searchParams;
         return json(observer.overview(user!, Number(query.get("since")), Number(query.get("event"))));
       }
+      case "GET /api/user":
+        return json(await describeSender(this.#server, request, stream));
       case "POST /api/commands":
         return json(
           await executeCommands(this.#server, request, stream, (client) => this.#begin(client, response)),
@@ -234,7 +236,7 @@ export class HttpServer {
         if (request.method === "OPTIONS") return { status: 204, text: "", headers: preflight };
         throw new HttpError(
           404,
-          "unknown route: use GET /api/overview, or POST /api/commands, /api/follow or /api/console",
+          "unknown route: use GET /api/overview or /api/user, or POST /api/commands, /api/follow or /api/console",
         );
     }
   }

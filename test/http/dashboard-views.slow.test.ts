@@ -151,3 +151,28 @@ test("columns do not break words, next to a long value or on a phone", program, 
     }
   }
 });
+
+test("the views open in a database of a confined user, and offer no other", program, async (t) => {
+  const { page, client } = ui;
+  await client.pipeline([
+    ["SET", "private", 1],
+    ["SELECT", 3],
+    ["SET", "own", 1],
+    ["SELECT", 0],
+    ["ACL", "LOG", "RESET"],
+  ]);
+  await ui.visit("#keys");
+  t.after(() => page.evaluate("sessionStorage.clear()"));
+  await ui.logInAs("tenant", "~* +@all -info db=3,5,99");
+  await page.getByText("own", { exact: true }).waitFor();
+  await page.reload();
+  for (const view of ["Keys", "Queues", "Memory", "Changes"]) {
+    await ui.openView(view);
+    const select = page.getByLabel("Database");
+    assert.equal(await select.inputValue(), "3", view);
+    assert.deepEqual(await select.getByRole("option").allTextContents(), ["db 3", "db 5"]);
+  }
+  await ui.openView("Console");
+  await enter("KEYS *", "own");
+  assert.doesNotMatch(String(await client.call("ACL", "LOG")), /database/);
+});
