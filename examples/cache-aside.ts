@@ -1,5 +1,5 @@
 /**
- * Cache-aside: on a cache miss, read the database and cache the result for a minute.
+ * Cache-aside: on a cache miss, one caller in the cluster reads the database, and the result is cached for a minute.
  *
  *     node dist/examples/cache-aside.js
  */
@@ -18,19 +18,15 @@ await using client = new KvClient(process.env.KVORUM_CONNECT);
 const cache = client.prefix("example:cache:product:");
 
 async function product(id: string): Promise<Product> {
-  const cached = await cache.get(id);
-  if (cached !== null) return JSON.parse(cached);
-  const found = await readDatabase(id);
-  // With ifAbsent, the first of several concurrent misses wins. A slow reader can still cache a value that it
-  // read before a change, so the TTL limits how stale a value can be.
-  await cache.set(id, JSON.stringify(found), { ttl: minute, ifAbsent: true });
-  return found;
+  const load = async (): Promise<string> => JSON.stringify(await readDatabase(id));
+  return JSON.parse(await cache.getOrSet(id, load, { ttl: minute }));
 }
 
-/** Updates the database, which is the source of truth, and invalidates the cached value. */
+/** Updates the database and the cache. After `delete`, a load that is in progress could still store the old price. */
 async function changePrice(id: string, price: number): Promise<void> {
-  database.set(id, { ...(await readDatabase(id)), price });
-  await cache.delete(id);
+  const changed = { ...(await readDatabase(id)), price };
+  database.set(id, changed);
+  await cache.set(id, JSON.stringify(changed), { ttl: minute });
 }
 
 async function readDatabase(id: string): Promise<Product> {
@@ -39,7 +35,8 @@ async function readDatabase(id: string): Promise<Product> {
   return database.get(id)!;
 }
 
-console.log(`first: ${(await product("1")).price}, reads of the database: ${reads}`);
+const products = await Promise.all(Array.from({ length: 100 }, () => product("1")));
+console.log(`a hundred at once: ${products[0]!.price}, reads of the database: ${reads}`);
 for (let i = 0; i < 100; i++) await product("1");
 console.log(`a hundred more: reads of the database: ${reads}`);
 await changePrice("1", 35);

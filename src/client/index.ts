@@ -45,6 +45,7 @@ export { KvClientError, type KvClientErrorCode } from "./errors.ts";
 export type { Job } from "./jobs/job.ts";
 export type { JobCounts } from "./jobs/queue-scripts.ts";
 export type { JobHandler, WorkerOptions } from "./jobs/worker.ts";
+export type { GetOrSetOptions, Loader } from "./loading/load.ts";
 export type { KvClientStats, OperationMessage } from "./operations/telemetry.ts";
 export type { ConsistencyOptions } from "./options/consistency.ts";
 export type { KvClientOptions, ReadPolicy } from "./options/options.ts";

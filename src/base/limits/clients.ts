@@ -160,6 +160,10 @@ export const clientLimits = {
    * work).
    */
   clientCopiesPerTurn: 1_000,
+  /** Time without a renewal after which another KvClient takes over a load of `getOrSet`. It outlasts an election. */
+  loadClaimMs: 3_000,
+  /** How long such a claim is kept after that, so that a loader that has blocked its event loop can still store its value. */
+  loadClaimOverdueMs: 60_000,
   /**
    * Maximum number of CLIENT TRACKING BCAST prefixes per client. Each must be compared with all the others.
    */

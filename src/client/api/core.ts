@@ -15,6 +15,7 @@ import {
   KvClientError,
   refusedError,
 } from "../errors.ts";
+import { SharedLoads } from "../loading/shared-loads.ts";
 import { aborts } from "../operations/aborts.ts";
 import { ask } from "../operations/ask.ts";
 import type { OperationKind } from "../operations/definitions.ts";
@@ -53,6 +54,7 @@ export class ClientCore implements Coordinator, Listening {
   readonly prefix: Prefix = "";
   readonly events: Events = new Events();
   readonly watches: SharedWatches = new SharedWatches(this);
+  readonly loads: SharedLoads;
   readonly #settings: Settings;
   readonly #environment: ClientEnvironment;
   readonly #random: () => number;
@@ -71,6 +73,7 @@ export class ClientCore implements Coordinator, Listening {
     this.#settings = settings;
     this.#environment = environment;
     this.#random = random;
+    this.loads = new SharedLoads(this, environment.clock);
     this.#telemetry = new Telemetry(environment.clock, settings.database);
     this.#shards = new ClientShards(settings, environment, random, this.events);
     this.#readConsistency = readConsistency(settings.consistency);

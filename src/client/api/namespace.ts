@@ -10,6 +10,7 @@ import { KeyWatch, type WatchOptions } from "../coordination/watch.ts";
 import { type HeldLock, withLock } from "../coordination/with-lock.ts";
 import { KvClientError } from "../errors.ts";
 import { type JobHandler, Worker, type WorkerOptions } from "../jobs/worker.ts";
+import type { GetOrSetOptions, Loader } from "../loading/load.ts";
 import {
   optionsOfConfig,
   optionsOfConsume,
@@ -21,9 +22,9 @@ import {
   optionsOfWorker,
 } from "../options/coordination-options.ts";
 import { type SubscribeOptions, Subscription } from "../pubsub/subscription.ts";
-import type { Key, Value } from "./commands.ts";
+import type { Bulk, Key, Value } from "./commands.ts";
 import type { ClientCore } from "./core.ts";
-import { Keyspace } from "./keyspace.ts";
+import { type AsBytes, Keyspace } from "./keyspace.ts";
 import { nested, type Prefix, prefixed } from "./prefix.ts";
 import type { OperationOptions } from "./runner.ts";
 import type { AnyFields } from "./stream.ts";
@@ -56,6 +57,22 @@ export class Namespace extends Keyspace {
    */
   ping(options?: OperationOptions): Promise<string> {
     return this.#core.ping(options);
+  }
+
+  /**
+   * Reads a value. If the key does not exist, one caller in the cluster runs `loader` and stores its result, and all
+   * callers resolve with it:
+   *
+   *     const page = await client.getOrSet("page:home", () => render("home"), { ttl: 60_000 });
+   *
+   * Concurrent calls of one client share the first call's loader, and also its error. Another client takes over if
+   * the loader fails or its process dies. A value that was set in the meantime is returned instead of overwritten. If
+   * the result cannot be stored, as in a full store, it is still returned, and the client emits one process warning.
+   */
+  getOrSet(key: Key, loader: Loader, options: GetOrSetOptions & AsBytes): Promise<Buffer>;
+  getOrSet(key: Key, loader: Loader, options?: GetOrSetOptions): Promise<string>;
+  getOrSet(key: Key, loader: Loader, options: GetOrSetOptions = {}): Promise<Bulk> {
+    return this.#core.loads.getOrSet(prefixed(this.#coordinator.prefix, key), loader, options);
   }
 
   /**

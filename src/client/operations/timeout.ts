@@ -8,21 +8,24 @@ export interface TimeoutOptions {
   /** The timeout in milliseconds, or 0 for none. */
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
+  /** What is awaited and what to do, for the TIMEOUT error. Defaults to the text for a connection. */
+  readonly waitsFor?: string;
 }
 
 /** The maximum delay of a Node.js timer, about 25 days. Longer timeouts are treated as none. */
 const longestMs = 2 ** 31 - 1;
+const connection = "a connection: release connections sooner, or increase the timeout";
 
 /**
- * Waits for a pending connection. Rejects with `KvClientError` TIMEOUT or ABORTED if it does not arrive in
- * time. A connection that arrives after that is passed to `late`, which must release it.
+ * Waits for `pending`. Rejects with `KvClientError` TIMEOUT or ABORTED if it does not settle in time. A result
+ * that arrives after that is passed to `late`, for example to release a connection.
  */
 export function withTimeout<T>(
   pending: Promise<T>,
   options: TimeoutOptions,
-  late: (value: T) => void,
+  late?: (value: T) => void,
 ): Promise<T> {
-  const { clock, timeoutMs, signal } = options;
+  const { clock, timeoutMs, signal, waitsFor = connection } = options;
   return new Promise((resolve, reject) => {
     let isOver = false;
     const giveUp = (error: KvClientError): void => {
@@ -34,12 +37,7 @@ export function withTimeout<T>(
       timeoutMs === 0 || timeoutMs > longestMs
         ? undefined
         : clock.after(timeoutMs, () =>
-            giveUp(
-              new KvClientError(
-                "TIMEOUT",
-                `timed out after ${timeoutMs} ms waiting for a connection: release connections sooner, or increase the timeout`,
-              ),
-            ),
+            giveUp(new KvClientError("TIMEOUT", `timed out after ${timeoutMs} ms waiting for ${waitsFor}`)),
           );
     const end = (): void => {
       isOver = true;
@@ -48,7 +46,7 @@ export function withTimeout<T>(
     };
     pending.then(
       (value) => {
-        if (isOver) return late(value);
+        if (isOver) return late?.(value);
         end();
         resolve(value);
       },
@@ -57,7 +55,8 @@ export function withTimeout<T>(
         reject(error);
       },
     );
-    if (signal !== undefined) aborts.add(abortable, signal);
+    if (signal?.aborted) abortable.abort();
+    else if (signal !== undefined) aborts.add(abortable, signal);
   });
 }
 

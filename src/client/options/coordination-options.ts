@@ -6,6 +6,7 @@ import type { ConfigOptions } from "../coordination/live-config.ts";
 import type { QueueOptions } from "../coordination/queue.ts";
 import type { WatchOptions } from "../coordination/watch.ts";
 import type { WorkerOptions } from "../jobs/worker.ts";
+import type { GetOrSetOptions } from "../loading/load.ts";
 import type { SubscribeOptions } from "../pubsub/subscription.ts";
 import { common, type NamesOf, options } from "./operation-options.ts";
 import type { OptionNames } from "./option-names.ts";
@@ -36,6 +37,7 @@ const ofKeyRange: NamesOf<Omit<KeyRangeOptions, keyof OperationOptions>> = {
 const ofKeyLease: NamesOf<LeaseOptions> = { ttl: 0 };
 const ofQueue: NamesOf<QueueOptions> = { ttl: 0, wait: 0, signal: 0 };
 const ofConfig: NamesOf<ConfigOptions<unknown>> = { schema: 0, onRefused: 0, onInterrupted: 0 };
+const ofGetOrSet: NamesOf<GetOrSetOptions> = { ...common, as: 0, ttl: 0, loadTimeout: 0 };
 
 export const optionsOfConsume: OptionNames = options(ofConsume);
 export const optionsOfWorker: OptionNames = options(ofWorker);
@@ -45,3 +47,4 @@ export const optionsOfKeyRange: OptionNames = options({ ...common, ...ofKeyRange
 export const optionsOfKeyLease: OptionNames = options(ofKeyLease);
 export const optionsOfQueue: OptionNames = options(ofQueue);
 export const optionsOfConfig: OptionNames = options(ofConfig);
+export const optionsOfGetOrSet: OptionNames = options(ofGetOrSet);
