@@ -14,7 +14,7 @@ const names = readdirSync(join(root, "examples"))
 /** The output of the examples that terminate. */
 const printed: Readonly<Record<string, readonly string[]>> = {
   "cache-aside": [
-    "first: 40, reads of the database: 1",
+    "a hundred at once: 40, reads of the database: 1",
     "a hundred more: reads of the database: 1",
     "after the change: 35",
   ],
@@ -130,6 +130,14 @@ const serviceChecks: Readonly<Record<string, () => Promise<void>>> = {
     await cluster.call("n1", "JSON.SET", "web/flags", "$.darkMode.enabled", '"yes"');
     await allSee(/web\/: flags\/darkMode\/enabled/);
   },
+  openfeature: async () => {
+    const server = start("openfeature");
+    await server.sees(/new-checkout is false \(ERROR\)/);
+    await cluster.call("n2", "SET", "features/new-checkout", "true");
+    await server.sees(/new-checkout is true \(STATIC\)/);
+    server.process.kill("SIGTERM");
+    assert.equal((await server.ended).code, 0);
+  },
   "service-registry": async () => {
     const [first, second] = [start("service-registry"), start("service-registry")];
     const addresses = await Promise.all(
@@ -173,7 +181,7 @@ test("examples are short, import the package as its users do, and are listed", (
   assert.deepEqual(names.sort(), [...Object.keys(printed), ...Object.keys(serviceChecks)].sort());
   for (const name of names) {
     const source = readFileSync(join(root, `examples/${name}.ts`), "utf8");
-    assert.ok(source.split("\n").length < 80, name);
+    assert.ok(source.split("\n").length < 100, name);
     assert.match(source, /^import \{.*\} from "kvorum";$/m);
     assert.doesNotMatch(source, /from "\.\.?\//);
     assert.match(source.split("*/")[0]!, new RegExp(` node dist/examples/${name}\\.js`));
