@@ -252,14 +252,16 @@ test("retry is refused while a newer group would receive the job", async () => {
 });
 
 test("a worker warns once if its jobs can be evicted", async () => {
-  for (const [policy, count] of [
-    ["allkeys-lru", 1],
-    ["volatile-lru", 0],
+  for (const [settings, count] of [
+    ["maxmemory-policy allkeys-lru", 1],
+    ["maxmemory-policy volatile-lru", 0],
+    ["maxmemory-databases 0,0,allkeys-lru", 1],
+    ["maxmemory-policy allkeys-lru maxmemory-databases 0,0,noeviction", 0],
   ] as const) {
     await using run = await VirtualJobs.start("a");
-    await run.call(`CONFIG SET maxmemory-policy ${policy}`);
+    await run.call(`CONFIG SET ${settings}`);
     run.startWorker();
     const warnings = await warningsOf(() => run.pass(3_000));
-    assert.equal(warnings.filter((text) => text.includes(`maxmemory-policy is ${policy}`)).length, count);
+    assert.equal(warnings.filter((text) => text.includes("can be evicted")).length, count);
   }
 });

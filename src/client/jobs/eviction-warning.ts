@@ -28,7 +28,7 @@ export class EvictionWarning {
       });
     if (policy.startsWith("allkeys-"))
       emitWarning(
-        `the jobs of the group "${this.#group}" can be evicted, because maxmemory-policy is ${policy}: use noeviction or a volatile policy`,
+        `the jobs of the group "${this.#group}" can be evicted, because the eviction policy of their database is ${policy}: use noeviction or a volatile policy`,
       );
   }
 }

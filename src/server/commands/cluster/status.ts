@@ -7,6 +7,7 @@ import type { Arguments } from "../../../protocol/arguments.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import type { ShardLocation } from "../../../protocol/shard-map.ts";
 import type { Member } from "../../../raft/configuration.ts";
+import { policyNameOf } from "../../../settings/database-limits.ts";
 import { roleOf } from "../../cluster/node-status.ts";
 import { unreadiness } from "../../cluster/readiness.ts";
 import type { ClientContext } from "../../context.ts";
@@ -91,7 +92,7 @@ function nodeFields({ server, state: client }: ClientContext, shards: readonly S
     ["log_bytes", persistence?.logBytes ?? 0],
     ["recoverable_from_ms", persistence?.recoverableFromMs ?? 0],
     ["data_bytes", replica.store.residentBytes],
-    ["maxmemory_policy", server.settings.maxmemoryPolicy],
+    ["maxmemory_policy", policyNameOf(server.settings, client.db)],
     ["state_check_alarm", persistence?.stateCheck.alarm ?? "none"],
     ["state_check_index", persistence?.stateCheck.passedIndex ?? 0],
     ["state_repairs", persistence?.stateCheck.repairs ?? 0],
