@@ -29,8 +29,8 @@ test("each command counts for the user who has sent it, until CONFIG RESETSTAT",
   await admin(`${addUser("ann")}; ${addUser('b="é,')}; CONFIG RESETSTAT`);
   await send("AUTH ann x; SET a 1; MULTI; GET a; EXEC; EVAL return(redis.call('get','a')) 0; nonsense");
   await send('AUTH b="é, x; GET a');
-  assert.deepEqual(await callsByUser(admin), { default: 1, ann: 7, 'b_"é_': 2 });
-  assert.match(metricsOf(node.server), /^kvorum_user_commands_total\{user="b=\\"é,"\} 2$/m);
+  assert.deepEqual(await callsByUser(admin), { default: 2, ann: 7, 'b_"é_': 1 });
+  assert.match(metricsOf(node.server), /^kvorum_user_commands_total\{user="b=\\"é,"\} 1$/m);
   await admin("CONFIG RESETSTAT");
   await send("GET a");
   assert.deepEqual(await callsByUser(admin), { default: 1, 'b_"é_': 1 });
@@ -42,12 +42,12 @@ test("users beyond the limit share one entry, and a deleted user frees its own",
   const [admin, send] = [node.connect(), node.connect()];
   const names = Array.from({ length: limits.userStatsMax + 10 }, (_, i) => `u${i}`);
   await admin(names.map(addUser).join("; "));
-  await send(names.map((name) => `AUTH ${name} x`).join("; "));
-  assert.equal((await callsByUser(admin))["(other users)"], 11);
+  await send(names.map((name) => `AUTH ${name} x; PING`).join("; "));
+  assert.equal((await callsByUser(admin))["(other users)"], 21);
   assert.equal(metricsOf(node.server).match(/^kvorum_user_/gm)!.length, 2 * (limits.userStatsMax + 1));
   await admin(`ACL DELUSER u0; ${addUser("new")}`);
   await sleep(time, 200);
-  await send("AUTH new x");
+  await send("AUTH new x; PING");
   const { u0, new: calls } = await callsByUser(admin);
   assert.deepEqual([u0, calls], [undefined, 1]);
 });
@@ -63,7 +63,7 @@ test("the sampled CPU time is right for a rare user next to a busy one, and tran
   say(0, addUser("rare"));
   const { clock, server } = conversation;
   await until(() => server.access.users.has("rare"));
-  say(1, "AUTH rare x");
+  say(1, "AUTH rare x; PING");
   await until(() => server.stats.users.of("rare").calls === 1);
   server.stats.users.reset();
   // Each command that is timed takes as long as one clock reading.

@@ -2,6 +2,7 @@ import { limits } from "../../base/limits.ts";
 import { isQuick } from "../../engine/commands/index.ts";
 import { forEachNested } from "../../engine/executor/nested-commands.ts";
 import { encodeArguments } from "../../engine/executor/transaction.ts";
+import { defaultUser } from "../../engine/state/users/users.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import { CommandObserver, type Requirement, type Slice } from "../../protocol/command-observer.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
@@ -64,9 +65,9 @@ export class ClientObserver extends CommandObserver {
   #db = 0;
   #collectedHits = 0;
   #collectedMisses = 0;
-  /** The cached result of `#user`, and its name. */
-  #userName: string | undefined = undefined;
-  #usage: UserUsage | undefined = undefined;
+  /** The user who is charged for commands, and that user's statistics. */
+  #userName: string = defaultUser;
+  #user: UserUsage;
   #transactionStartMs = 0;
   /** The offset in the reply buffer at which the reply to the running transaction starts. */
   #transactionAt = 0;
@@ -85,6 +86,7 @@ export class ClientObserver extends CommandObserver {
     this.#stats = connection.server.stats;
     this.#monitors = connection.server.monitors;
     this.#connection = connection;
+    this.#user = this.#stats.users.of(defaultUser);
   }
 
   /** Whether the running command is part of a script or transaction that may still be rolled back. */
@@ -97,21 +99,19 @@ export class ClientObserver extends CommandObserver {
     return this.#depth > 0 || this.isInTransaction || this.#isIncomplete;
   }
 
-  get #user(): UserUsage {
-    const { user } = this.#connection.state;
-    if (user !== this.#userName) {
-      this.#userName = user;
-      this.#usage = this.#stats.users.of(user);
-    }
-    return this.#usage!;
-  }
-
   /** Adds the client's latest hits and misses to their database. Doing that for each command would slow down GET. */
   collectKeyReads(): void {
     const { hits, misses } = this.#out;
     this.#stats.noteKeyReads(this.#db, hits - this.#collectedHits, misses - this.#collectedMisses);
     this.#collectedHits = hits;
     this.#collectedMisses = misses;
+  }
+
+  #switchTo(db: number, user: string): void {
+    this.collectKeyReads();
+    this.#db = db;
+    this.#userName = user;
+    this.#user = this.#stats.users.of(user);
   }
 
   onError(text: string): void {
@@ -134,15 +134,12 @@ export class ClientObserver extends CommandObserver {
   }
 
   override onStart(command: Command, args: Arguments, db: number): void {
-    if (db !== this.#db) {
-      this.collectKeyReads();
-      this.#db = db;
-    }
     if (this.hasUnclaimedReply) this.rejectSurplusReply();
     this.#out.isHolding = true;
     if (this.#isLinkPrefix(command, args)) return;
     this.#depth++;
-    const { tracker, noTouch } = this.#connection.state;
+    const { tracker, noTouch, user } = this.#connection.state;
+    if (db !== this.#db || user !== this.#userName) this.#switchTo(db, user);
     if (noTouch) this.#muteAccesses(true);
     if (tracker?.isOn) this.#trackKeys(tracker, command, args);
     // Monitors see a script before the commands that it runs.
