@@ -133,7 +133,7 @@ test("status and the dashboard report failing backups, a dead voter and an outag
     await cluster.kill("n2");
     await headline("There is no leader");
     await page.getByText("unknown until a leader is elected").waitFor(patience);
-    await page.getByRole("link", { name: "Keys" }).click();
+    await page.getByRole("link", { name: "Keys", exact: true }).click();
     await page.getByText("Waiting for the cluster").waitFor(patience);
     await headline("There is no leader");
     assert.equal(await page.getByText("This database is empty").count(), 0);
@@ -276,7 +276,7 @@ test(
         "Slow commands": page.getByRole("cell", { name: "SET long" }),
       };
       for (const [name, content] of Object.entries(contents)) {
-        await page.getByRole("navigation").getByRole("link", { name }).click();
+        await page.getByRole("navigation").getByRole("link", { name, exact: true }).click();
         await page.locator("[aria-current=page]", { hasText: name }).waitFor(patience);
         await content.waitFor(patience);
         await page.waitForFunction("document.documentElement.scrollWidth <= 380", undefined, patience);

@@ -48,7 +48,7 @@ export class Dashboard {
 
   /** Changes the view through the navigation bar. */
   async openView(name: string): Promise<void> {
-    const link = this.page.getByRole("navigation").getByRole("link", { name });
+    const link = this.page.getByRole("navigation").getByRole("link", { name, exact: true });
     await link.click();
     await link.and(this.page.locator("[aria-current]")).waitFor();
   }
