@@ -1,9 +1,10 @@
 import { KvorumError } from "../base/errors.ts";
 import type { ImportPart, ImportPosition } from "../peers/actions/operations.ts";
+import type { MemoryLimit } from "../server/memory/limit.ts";
 import type { ShardParts, ShardTask } from "./parts.ts";
 
 const pollMs = 500;
-/** The share of maxmemory that an import leaves free, so that it fails before the writes of clients do. */
+/** The share of a memory limit that an import leaves free, so that it fails before the writes of clients do. */
 export const reservedShare = 0.02;
 /** The share of an evicting target's memory for data that the source may need. The rest allows for its growth during the copy. */
 const importedShareMax = 0.9;
@@ -21,9 +22,7 @@ export class MergeTarget implements ShardTask {
       const { ticket, shard, first, last, sequence, bytes, engineVersion = 0 } = request;
       // The source's data may have formats that the release of this shard's engine version cannot read.
       if (engineVersion > server.replica.store.version) throw olderEngine(own.number, shard);
-      const dataBytesMax = server.settings.maxmemoryBytes - server.budget.assess().programBytes;
-      // Imported keys cannot be evicted, so this shard would evict all of its own and then fail.
-      if (server.evictor.isOn && bytes > dataBytesMax * importedShareMax) throw tooLittleMemory(own.number);
+      this.#checkEviction(bytes);
       return {
         isOpen: await own.change("IMPORT", ticket, shard, first, last, sequence),
         isSwept: own.state.ownership.sweepAt === undefined,
@@ -72,25 +71,43 @@ export class MergeTarget implements ShardTask {
     return importing?.ticket === ticket ? { next: importing.next, status: importing.status } : {};
   }
 
+  /** The limits that apply to the imported keys: maxmemory, and that of database 0. */
+  get #limits(): MemoryLimit[] {
+    const { memory } = this.#parts.server;
+    return [memory.of(0), memory.total].filter((limit) => limit !== undefined);
+  }
+
+  /** Imported keys cannot be evicted. Throws if this shard would evict all of its own for them, and then fail. */
+  #checkEviction(bytes: number): void {
+    const { own, server } = this.#parts;
+    const keptBytes = server.budget.assess().programBytes + server.budget.measureKeys().protectedBytes;
+    for (const { budget, evictor } of this.#limits) {
+      const roomBytes = budget.limitBytes - (budget.db === undefined ? keptBytes : 0);
+      if (evictor.isOn && bytes > roomBytes * importedShareMax) throw tooLittleMemory(own.number, budget.db);
+    }
+  }
+
   #checkMemory(bytes: number): void {
     const { own, server } = this.#parts;
-    const { evictor, budget, replica } = server;
-    const { maxmemoryBytes } = server.settings;
-    if (evictor.isBehind) throw new KvorumError("BUSY", `shard ${own.number} is evicting keys`);
-    const fits =
-      maxmemoryBytes === 0 ||
+    if (this.#limits.some(({ evictor }) => evictor.isBehind))
+      throw new KvorumError("BUSY", `shard ${own.number} is evicting keys`);
+    const fits = ({ budget, evictor }: MemoryLimit): boolean =>
+      budget.limitBytes === 0 ||
       (evictor.isOn
         ? evictor.admits(bytes, false)
-        : budget.reclaim().availableBytes >= bytes + maxmemoryBytes * reservedShare);
-    evictor.endRequest(false);
-    if (!fits || replica.store.isFull) throw tooLittleMemory(own.number);
+        : budget.reclaim().availableBytes >= bytes + budget.limitBytes * reservedShare);
+    const exceeded = this.#limits.find((limit) => !fits(limit));
+    server.memory.endRequest(false);
+    if (exceeded || server.replica.store.isFull) throw tooLittleMemory(own.number, exceeded?.budget.db);
   }
 }
 
-function tooLittleMemory(shard: number): KvorumError {
+/** `db` is the database whose own limit is too low; undefined for maxmemory. */
+function tooLittleMemory(shard: number, db: number | undefined): KvorumError {
+  const limit = db === undefined ? "maxmemory" : `the limit of database ${db} in maxmemory-databases`;
   return new KvorumError(
     "ERR",
-    `shard ${shard} has too little memory for the keys of both shards: raise maxmemory, or delete keys`,
+    `shard ${shard} has too little memory for the keys of both shards: raise ${limit}, or delete keys`,
   );
 }
 

@@ -1,5 +1,6 @@
 import type { Import } from "../../engine/state/shard/ownership.ts";
 import type { Conflict } from "../../engine/state/shard/usage.ts";
+import type { MachineMemory } from "./machines.ts";
 
 /** The fields of the action "split". */
 export type SplitPlan = {
@@ -52,6 +53,10 @@ export type ShardMemory = {
   readonly excludesProcess?: boolean;
   /** The data that can be added below that limit. */
   readonly freeBytes?: number;
+  /** The memory of database 0, and its limit in `maxmemory-databases`, which is 0 if it has none. */
+  readonly database?: { readonly usedBytes: number; readonly limitBytes: number };
+  /** The memory of the member's machine, provided that it has no supervisor. */
+  readonly machine?: MachineMemory;
 };
 
 /** The fields of the action "merge". */

@@ -1,6 +1,7 @@
 import { limits } from "../../base/limits.ts";
 import type { Conflict } from "../../engine/state/shard/usage.ts";
 import type { ConflictQuery, ConflictReply } from "../../peers/actions/operations.ts";
+import type { ReplyOf, RequestOf } from "../../peers/actions/table.ts";
 import { sleep } from "../../platform/clock.ts";
 import { withTimeout } from "../../platform/retry.ts";
 import type { SplitReport } from "../../protocol/split-report.ts";
@@ -31,18 +32,11 @@ export async function checkCommands(
   query: ConflictQuery,
   observedMsMin: number,
 ): Promise<Findings> {
-  const { directory, requests, own, server } = parts;
+  const { directory, server } = parts;
   const members = directory.map.flatMap((info) =>
     info.members.map((member) => ({ ...member, shard: info.shard })),
   );
-  const replies = await Promise.all(
-    members.map(({ id, peer, shard }) => {
-      const ask = (): Promise<ConflictReply> =>
-        id === own.id ? requests.askOwn("conflicts", query) : requests.ask([peer], shard, "conflicts", query);
-      // The first attempt may have used a connection from before the member's restart.
-      return withTimeout(server.clock, replyMsMax, ask().catch(ask)).catch(() => undefined);
-    }),
-  );
+  const replies = await Promise.all(members.map((member) => askMember(parts, member, "conflicts", query)));
   const conflicts = replies.flatMap((reply) => reply?.conflicts ?? []).sort((a, b) => a.ageMs - b.ageMs);
   const observedMs = Math.max(...replies.map((reply) => reply?.observedMs ?? 0));
   if (conflicts.length === 0 && observedMs < observedMsMin) {
@@ -59,6 +53,19 @@ export async function checkCommands(
   const silent = members.filter((_, at) => replies[at] === undefined).map(({ id }) => id);
   if (silent.length > 0) notes.push(`Not checked, because they are down: ${silent.join(", ")}`);
   return { problems, notes };
+}
+
+/** Sends an action to one member. Resolves with undefined if it does not answer in time. */
+export function askMember<Name extends "conflicts" | "memory">(
+  { requests, own, server }: ShardParts,
+  { id, peer, shard }: { readonly id: string; readonly peer: string; readonly shard: number },
+  action: Name,
+  fields: RequestOf<Name>,
+): Promise<ReplyOf<Name> | undefined> {
+  const ask = (): Promise<ReplyOf<Name>> =>
+    id === own.id ? requests.askOwn(action, fields) : requests.ask([peer], shard, action, fields);
+  // The first attempt may have used a connection from before the member's restart.
+  return withTimeout(server.clock, replyMsMax, ask().catch(ask)).catch(() => undefined);
 }
 
 /** Describes the first conflict of each command. */

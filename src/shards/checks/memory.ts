@@ -1,7 +1,7 @@
 import { limits } from "../../base/limits.ts";
 import type { MachineMemory } from "../../peers/actions/machines.ts";
 import type { ShardMemory } from "../../peers/actions/operations.ts";
-import type { ShardInfo } from "../../protocol/shard-map.ts";
+import { homeShard, type ShardInfo } from "../../protocol/shard-map.ts";
 import { refusalOf } from "../../protocol/split-report.ts";
 import { defaultMaxmemoryFor, memberShareOf } from "../../server/memory/container.ts";
 import type { Machines } from "../control/machines.ts";
@@ -10,7 +10,7 @@ import { afterMove, type Cut, hasMember, membersOn, votersOf } from "../control/
 import type { Move, SplitOperation } from "../control/state.ts";
 import { reservedShare } from "../merge-target.ts";
 import type { ShardParts } from "../parts.ts";
-import type { Findings } from "./commands.ts";
+import { askMember, type Findings } from "./commands.ts";
 
 /** What an operation does to the members of one machine. */
 export interface MemoryChange {
@@ -40,10 +40,14 @@ export async function checkSplitMemory(
   const notes = [
     `Shard ${parent.shard} keeps about ${mib(copy.keptBytes)}, and the new shard gets about ${mib(copy.movedBytes)}`,
   ];
-  const problems = ids.toSorted().flatMap((id) => {
-    const memory = machines.get(id)?.memory;
+  const sorted = ids.toSorted();
+  const memories = await Promise.all(
+    sorted.map((id) => machines.get(id)?.memory ?? askMachineMemory(parts, id)),
+  );
+  const problems = sorted.flatMap((id, at) => {
+    const memory = memories[at];
     if (memory === undefined) {
-      notes.push(`The memory of ${id} was not checked, because its supervisor has not reported yet`);
+      notes.push(`The memory of ${id} was not checked, because it has not reported it`);
       return [];
     }
     const present = shards.filter((info) => hasMember(info, id));
@@ -53,6 +57,12 @@ export async function checkSplitMemory(
     return memoryProblems(id, memory, { during, after, shares: Math.max(memory.shares, after.length) });
   });
   return { problems, notes };
+}
+
+/** Returns the memory of a machine without a supervisor, from its member of shard 0; undefined if that does not reply. */
+async function askMachineMemory(parts: ShardParts, id: string): Promise<MachineMemory | undefined> {
+  const member = parts.own.info.members.find((one) => one.id === id);
+  return member && (await askMember(parts, { ...member, shard: homeShard }, "memory", {}))?.machine;
 }
 
 /**
@@ -89,6 +99,13 @@ export async function checkMergeMemory(parts: ShardParts, machines: Machines, pa
   if (maxmemoryBytes > 0 && neededBytes > maxmemoryBytes)
     problems.push(
       `The data of both shards does not fit into the maxmemory of shard ${target.shard}. Raise it to ${mib(neededBytes)}, or delete keys`,
+    );
+  const { usedBytes = 0, limitBytes = 0 } = target.database ?? {};
+  const databaseBytes =
+    (usedBytes + (source.database?.usedBytes ?? added) + limits.mergePartBytes) / (1 - reservedShare);
+  if (limitBytes > 0 && databaseBytes > limitBytes)
+    problems.push(
+      `The keys of both shards do not fit into the limit of database 0. Raise it to ${mib(databaseBytes)} in maxmemory-databases, or delete keys`,
     );
   if (problems.length > 0) throw refusalOf("merge", problems);
 }

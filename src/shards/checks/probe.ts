@@ -2,6 +2,7 @@ import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import type { ConflictQuery, ConflictReply, ShardMemory } from "../../peers/actions/operations.ts";
 import { yieldToEventLoop } from "../../platform/clock.ts";
+import { containerBytesOf } from "../../server/memory/container.ts";
 import type { ShardParts } from "../parts.ts";
 
 /** Answers the controller's questions about this member before a split. */
@@ -45,9 +46,20 @@ export class SplitProbe {
     const { settings, replica } = server;
     const { residentBytes, gapBytes } = replica.store;
     const bytes = Math.max(0, own.info.bytes - gapBytes);
+    const containerBytes = containerBytesOf(settings, server.parts.process);
+    const isContainer = Number.isFinite(containerBytes);
     const common = {
+      machine: {
+        bytes: isContainer ? containerBytes : server.parts.process.systemBytes,
+        isContainer,
+        shares: 1,
+      },
       freeBytes: settings.maxmemoryBytes - server.budget.assess().countedBytes,
       residentBytes,
+      database: {
+        usedBytes: replica.store.bytesOf(0),
+        limitBytes: server.memory.of(0)?.budget.limitBytes ?? 0,
+      },
       excludesProcess:
         !settings.isMaxmemoryDefault && settings.maxmemoryBytes > 0 && settings.maxmemoryScope === "data",
       maxmemoryBytes: settings.isMaxmemoryDefault ? undefined : settings.maxmemoryBytes,

@@ -18,7 +18,7 @@ function admitSixth(bytes: number, isNew: boolean, wantedShards: number | undefi
   })) as unknown as ShardInfo[];
   const conflicts = async (): Promise<object> => ({ conflicts: [], observedMs: 60_000 });
   const parts = {
-    own: { id: "n1" },
+    own: { id: "n1", state: { isSharded: true } },
     server: { clock: { after: () => ({ cancel() {} }) } },
     requests: { ask: conflicts, askOwn: conflicts },
     directory: { map, ask: async () => ({ residentBytes: bytes, keptBytes: bytes, movedBytes: 0 }) },
@@ -28,7 +28,7 @@ function admitSixth(bytes: number, isNew: boolean, wantedShards: number | undefi
   return admitSplit(
     parts,
     machines,
-    { parent: map[4]!, first: 13_653, shard: 5, machines: ["n1"], replicas: [], wantedShards },
+    { parent: map[4]!, first: 13_653, shard: 5, machines: ["n1"], absent: [], replicas: [], wantedShards },
     false,
   );
 }
@@ -38,4 +38,24 @@ test("only the initial splits of a nearly empty cluster skip the memory check", 
   await assert.rejects(admitSixth(20 * MiB, true, 6), /n1 has 512 MiB/);
   await assert.rejects(admitSixth(MiB, false, 6), /n1 has 512 MiB/);
   await assert.rejects(admitSixth(MiB, true, undefined), /n1 has 512 MiB/);
+});
+
+test("members without a supervisor are told if the ports of the new shard are in use", async () => {
+  const members = [6379, 6380].map((port, at) => ({
+    id: `n${at + 1}`,
+    client: `h:${port}`,
+    peer: `h:${port + 100 * (at + 1)}`,
+  }));
+  const parent = { shard: 0, members } as unknown as ShardInfo;
+  const parts = { directory: { ask: async () => ({}) } } as unknown as ShardParts;
+  const ids = ["n1", "n2"];
+  await assert.rejects(
+    admitSplit(
+      parts,
+      {} as Machines,
+      { parent, first: 1, shard: 1, machines: ids, absent: ids, replicas: [] },
+      true,
+    ),
+    /refused: \[1\] .*--shards 1\. \[2\] .* listen on h:6380, where .*--shard-port-step/,
+  );
 });

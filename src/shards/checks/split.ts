@@ -1,11 +1,12 @@
+import { formatAddress, parseAddress } from "../../base/address.ts";
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
-import { hasHistory } from "../../engine/commands/shard/split.ts";
-import { evenFirstSlot, type ShardInfo } from "../../protocol/shard-map.ts";
+import { hasHistory, obstacleSeparator } from "../../engine/commands/shard/split.ts";
+import { evenFirstSlot, type ShardInfo, type ShardMember } from "../../protocol/shard-map.ts";
 import { refusalOf, type SplitReport } from "../../protocol/split-report.ts";
 import type { Machines } from "../control/machines.ts";
 import type { Cut } from "../control/placement.ts";
-import { memberIdOf } from "../control/reports.ts";
+import { machineOf, memberIdOf } from "../control/reports.ts";
 import type { ShardParts } from "../parts.ts";
 import { checkCommands } from "./commands.ts";
 import { checkSplitMemory } from "./memory.ts";
@@ -14,6 +15,8 @@ export interface ProposedSplit extends Cut {
   /** The number and the machines of the new shard. */
   readonly shard: number;
   readonly machines: readonly string[];
+  /** Those of the machines that have no running supervisor. They prevent the split. */
+  readonly absent: readonly string[];
   /** The machines that have a read replica of the parent, and would get no member of the new shard. */
   readonly replicas: readonly string[];
   /** The value of the `shards` setting, if it causes the split. */
@@ -61,14 +64,57 @@ export async function reportOn(
   return {
     ...{ shard: parent.shard, first, last: parent.last, machines: split.machines.toSorted() },
     problems: [
-      ...(obstacle === "" ? [] : [obstacle]),
+      ...obstaclesIn(obstacle),
       ...commands.problems,
       ...memory.problems,
       ...split.replicas.map((machine) => replicaProblem(machine, split)),
+      ...restartProblems(split),
     ],
-    notes: [...reuses, ...commands.notes, ...memory.notes],
-    forcible: Number(isForcible(obstacle)),
+    notes: [...reuses, ...databaseNotes(parts), ...commands.notes, ...memory.notes],
+    forcible: Number(isForcible(obstacle) && split.absent.length === 0),
   };
+}
+
+/** Says which databases the first split does not divide. Must be called on a member of shard 0. */
+function databaseNotes({ own, server }: ShardParts): string[] {
+  if (own.state.isSharded) return [];
+  const { store } = server.replica;
+  const others = server.budget.databases().flatMap(({ db }) => (db === 0 ? [] : db));
+  const notes =
+    others.length === 0
+      ? []
+      : [`Only database 0 is split. These databases stay in shard 0: ${others.join(", ")}`];
+  if (store.etcdDatabase === 0 && store.eviction.servesEtcd())
+    notes.push(
+      "Warning: the etcd API serves database 0, so its calls would fail after the split. If you use it, set etcd-database to another database first",
+    );
+  return notes;
+}
+
+/** Returns what is needed before the machines without a supervisor can run a member of the new shard. */
+function restartProblems({ parent, shard, machines, absent }: ProposedSplit): string[] {
+  if (absent.length === 0) return [];
+  const needed = machines.length === 1 ? "a machine" : `${machines.length} machines`;
+  const problems = [
+    `The new shard needs ${needed}, but ${absent.join(", ")} ${absent.length === 1 ? "is down or was" : "are down or were"} not started with --shards: restart one member at a time with --shards 1`,
+  ];
+  const addressesOf = ({ client, peer, http }: ShardMember): string[] => [
+    client,
+    peer,
+    ...(http ? [http] : []),
+  ];
+  const used = new Set(parent.members.flatMap(addressesOf));
+  const taken = parent.members
+    .filter(({ id }) => absent.includes(machineOf(id, parent.shard)))
+    .flatMap(addressesOf)
+    .flatMap((address) => parseAddress(address) ?? [])
+    .map(({ host, port }) => formatAddress({ host, port: port + shard - parent.shard }))
+    .filter((address) => used.has(address));
+  if (taken.length > 0)
+    problems.push(
+      `By default, the new shard would listen on ${taken.join(", ")}, where members already do: also add a larger --shard-port-step`,
+    );
+  return problems;
 }
 
 function replicaProblem(machine: string, { parent, shard }: ProposedSplit): string {
@@ -86,7 +132,8 @@ export async function admitSplit(
 ): Promise<void> {
   if (isForced) {
     const obstacle = await obstacleOf(parts, split);
-    if (!isForcible(obstacle)) throw refusalOf("split", [obstacle], false);
+    const problems = [...(isForcible(obstacle) ? [] : obstaclesIn(obstacle)), ...restartProblems(split)];
+    if (problems.length > 0) throw refusalOf("split", problems, false);
     return;
   }
   const { problems, forcible } = await reportOn(parts, machines, split);
@@ -102,6 +149,10 @@ async function obstacleOf({ directory }: ShardParts, { parent }: Cut): Promise<s
     if (error instanceof KvorumError && error.code === "ERR") return error.message;
     throw error;
   }
+}
+
+function obstaclesIn(message: string): string[] {
+  return message === "" ? [] : message.split(obstacleSeparator);
 }
 
 /** Whether FORCE overrides an error of KVORUM SPLITTABLE. */

@@ -311,7 +311,8 @@ export class Controller {
     const replicas = this.#replicaMachines.filter(
       (id) => hasMember(cut.parent, id) && !machines.includes(id),
     );
-    return { ...cut, shard, machines, replicas };
+    const absent = machines.filter((id) => !available.includes(id) && !reused.includes(id)).sort();
+    return { ...cut, shard, machines, replicas, absent };
   }
 
   async #beginMerge(

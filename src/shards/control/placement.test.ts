@@ -80,7 +80,7 @@ test("a split takes the largest shard that has several slots, or the owner of th
 test("a new shard goes to the emptiest machines, and never has fewer voters than its parent", () => {
   const map = mapOf("abc abc");
   assert.deepEqual(machinesForSplit(map, map[1]!, [..."abcd"]), ["d", "b", "a"]);
-  assert.throws(() => machinesForSplit(map, map[1]!, ["a"]), /needs 3 machines, but b, c are down/);
+  assert.deepEqual(machinesForSplit(map, map[1]!, ["d", "b"]), ["d", "b", "a"]);
 });
 
 test("the first leader of a new shard needs no transfer", () => {

@@ -65,17 +65,12 @@ export function growthCut(map: ShardMap, count: number): Cut {
 
 /**
  * Chooses the machines for a new shard: as many as its parent has voters, and those with the fewest members. They are
- * sorted by their number of leaders, since the first one will lead. Throws KvorumError if `available` has too few.
+ * sorted by their number of leaders, since the first one will lead. If `available` has too few, the parent's voters fill up the list.
  */
 export function machinesForSplit(map: ShardMap, parent: ShardInfo, available: readonly string[]): string[] {
   const voters = votersOf(parent);
-  if (available.length < voters.length) {
-    const missing = voters.filter((machine) => !available.includes(machine));
-    throw new KvorumError(
-      "ERR",
-      `the new shard needs ${voters.length === 1 ? "a machine" : `${voters.length} machines`}, but ${missing.join(", ")} ${missing.length === 1 ? "is down or was" : "are down or were"} not started with --shards: restart one member at a time with --shards 1`,
-    );
-  }
+  if (available.length < voters.length)
+    return [...new Set([...available, ...voters])].slice(0, voters.length);
   const cost = (machine: string): number => 2 * membersOn(map, machine) + Number(!voters.includes(machine));
   return available
     .toSorted((a, b) => cost(a) - cost(b))

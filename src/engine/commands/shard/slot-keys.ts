@@ -8,7 +8,7 @@ import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { isEtcdKey } from "../../storage/memory/record.ts";
 import { readKeyOf } from "../../storage/memory/record-key.ts";
 import { Span } from "../../storage/trees/item.ts";
-import { hasHistory, hasIndexes, hasLeases } from "./split.ts";
+import { hasHistory, hasIndexes, hasLeases, obstacleSeparator } from "./split.ts";
 
 /** Reads that visit all keys of a database, because the index is not ordered by slot. */
 export const slotKeyCommands: EngineCommands = {
@@ -63,21 +63,27 @@ function getKeysInSlot(x: Execution): void {
   }
 }
 
-/** KVORUM SPLITTABLE: replies OK, or with the reason why database 0 cannot be split. */
+/** KVORUM SPLITTABLE: replies OK, or with all reasons why database 0 cannot be split. */
 function checkSplittable(x: Execution): void {
   const { state } = x;
   const unmarked = lastUnmarkedRevision(state);
   const leased = state.leases.firstKeyIn(0);
-  let obstacle = leased === undefined ? hasIndexes(state) : hasLeases(leased);
+  let isUsedByEtcd = false;
   const visit = ({ arena }: Keyspace, handle: number): boolean => {
     if (state.etcdDatabase !== 0 || state.shard.isSharded) return false;
-    if (isEtcdKey(arena, handle) || mayBeEtcdKey(arena, handle, unmarked)) obstacle ||= hasEtcdKeys;
-    return obstacle === "";
+    isUsedByEtcd = isEtcdKey(arena, handle) || mayBeEtcdKey(arena, handle, unmarked);
+    return !isUsedByEtcd;
   };
   walkKeys(x, visit, ({ out }) => {
-    // The history comes last, because a forced split discards it if nothing else is in the way.
-    if (obstacle === "" && !state.history.isKept(0)) out.ok();
-    else out.error(obstacle || hasHistory);
+    const obstacles = [
+      leased && hasLeases(leased),
+      hasIndexes(state),
+      isUsedByEtcd && hasEtcdKeys,
+      state.history.isKept(0) && hasHistory,
+    ].filter(Boolean);
+    if (obstacles.length === 0) out.ok();
+    else
+      out.error(obstacles.join(obstacleSeparator).replaceAll(`${obstacleSeparator}ERR `, obstacleSeparator));
   });
 }
 

@@ -33,6 +33,9 @@ export const splitSteps: Readonly<Record<string, Step>> = {
   adopt,
 };
 
+/** Separates the reasons in an error of KVORUM SPLITTABLE. */
+export const obstacleSeparator = ". Also, ";
+
 export const hasHistory =
   "ERR database 0 has a history for watches or etcd clients, which needs all of its keys in one shard: move those clients to another database, then run ETCD STOPHISTORY";
 
