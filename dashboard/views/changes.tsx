@@ -39,7 +39,9 @@ export function ChangesPage() {
 }
 
 function Changes() {
-  const hasLeader = useSignal(cluster).info?.leader !== undefined;
+  const { info, failure } = useSignal(cluster);
+  // Without the INFO permission, the leader is not known.
+  const hasLeader = info?.leader !== undefined || failure?.status === 403;
   const [text, setText] = useRetained("changes prefix", "");
   const [prefix, setPrefix] = useState(text);
   const [db, setDb] = useRetained("changes database", userDatabases.nearest(cluster.unsplitDatabase));

@@ -172,6 +172,7 @@ test("the views open in a database of a confined user, and offer no other", prog
     assert.equal(await select.inputValue(), "3", view);
     assert.deepEqual(await select.getByRole("option").allTextContents(), ["db 3", "db 5"]);
   }
+  await page.getByText("Watching database 3.").waitFor();
   await ui.openView("Console");
   await enter("KEYS *", "own");
   assert.doesNotMatch(String(await client.call("ACL", "LOG")), /database/);

@@ -4,6 +4,7 @@ import type { Reply } from "../../src/protocol/reply.ts";
 import type { ServerSettings } from "../../src/settings/settings.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
+import { startPair } from "../support/server/virtual-pair.ts";
 import { until } from "../support/until.ts";
 
 const denied = "-NOPERM No permissions to access database";
@@ -105,6 +106,22 @@ test("a lease is usable only while all its keys are in allowed databases", async
     assert.match(String(inScript), /ACL failure in script: No permissions to access database/);
     assert.equal(await admin.call("DEL", "private"), 1);
     assert.deepEqual(await run(shop, `LEASE REVOKE ${lease}, DBSIZE`), [1, 0]);
+  }
+});
+
+test("a lagging follower does not let a user revoke a lease that has got a key in another database", async () => {
+  await using pair = await startPair();
+  const [admin, shop] = [pair.leader.connect(), pair.follower.connect()];
+  await admin("ACL SETUSER shop on nopass ~* +@all db=1");
+  await pair.cluster.settled();
+  const session = (await shop("AUTH shop any; SELECT 1; SESSION OPEN 60000")).at(-1);
+  for (const way of ["%", "MULTI; %; EXEC", `SESSION ID ${session} 1 1 %`]) {
+    const [lease] = await admin("LEASE GRANT 60000");
+    await pair.lagDuring(() => admin(`LEASE SET ${lease} private v`));
+    assert.notEqual((await shop(way.replace("%", `LEASE REVOKE ${lease}`))).at(-1), "1", way);
+    assert.deepEqual(await admin("GETDEL private"), ["v"]);
+    await pair.cluster.settled();
+    assert.deepEqual(await shop(`LEASE REVOKE ${lease}`), ["1"]);
   }
 });
 

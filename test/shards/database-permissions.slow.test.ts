@@ -75,6 +75,7 @@ describe("a user of database 3 in a cluster of two shards", () => {
       await admin.call("LEASE", "SET", String(foreign), "private", "v");
       for (const name of ["KEYS", "REVOKE"])
         assert.equal(await shop.call("LEASE", name, String(foreign)), denied);
+      assert.equal(await shop.call("LEASE", "REVOKE", String(await shop.call("LEASE", "GRANT", 60_000))), 1);
     }
   });
 

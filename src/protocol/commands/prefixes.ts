@@ -13,7 +13,7 @@ type LookUp = (args: Arguments, at: number) => Command | undefined;
  *     KVORUM WAIT member deadline [SEEN revision term]     or     KVORUM JOIN id index
  *     SESSION ID session sequence lowest-sequence
  *     KVORUM AS user                                       or FULL, EXHAUSTED or NOLEASE; only before a script
- *                                                          or FOR; only before FT.DROPINDEX
+ *                                                          or FOR; only before FT.DROPINDEX or LEASE REVOKE
  *
  * Returns a variant of `outer` that describes what follows it (see `Resolution`). It has the same `id`. Returns
  * `outer` itself if no known command follows. A prefix that is out of order counts as the inner command.
@@ -23,14 +23,17 @@ export function resolvePrefixes(outer: Command, args: Arguments, at: number, loo
   if (prefix === undefined) return outer;
   const length = prefixLength(prefix, args, at);
   const next = at + length < args.count ? lookUp(args, at + length) : undefined;
-  if (next === undefined || (prefix === "user" && !needsUser(next))) return outer;
+  if (next === undefined || (prefix === "user" && !needsUser(next, true))) return outer;
   const isInOrder = next.prefix !== undefined && ranks[next.prefix] > ranks[prefix];
   return variantOf(outer, length, isInOrder ? resolvePrefixes(next, args, at + length, lookUp) : next);
 }
 
-/** Whether a logged command needs the name of its user, because the keys that it may change depend on the state. */
-export function needsUser({ script, reaches }: Command): boolean {
-  return script !== undefined || reaches === "dropsIndex";
+/**
+ * Whether a logged command needs the name of its user, because the keys that it may change depend on the state.
+ * `isConfined` means that the user has rules for databases, so that all members can also check LEASE REVOKE.
+ */
+export function needsUser({ script, reaches, fullName }: Command, isConfined: boolean): boolean {
+  return script !== undefined || reaches === "dropsIndex" || (isConfined && fullName === "lease|revoke");
 }
 
 /** Returns the number of arguments of the prefix that starts at argument `at`. */

@@ -263,9 +263,11 @@ export class AccessControl {
     if (this.#isOpen && !client.state.port.isPreauthenticated) return "";
     const user = users.get(client.state.user);
     const denial = user === undefined ? noUser : clientDenialOf(user, command, args, db, indexes);
-    // Members check a script's commands and FT.DROPINDEX against the stored users.
+    // Members check these commands against the stored users.
     if (denial === undefined)
-      return this.#unstored && !user!.isAll && needsUser(command) ? usersNotStored : "";
+      return this.#unstored && !user!.isAll && needsUser(command, user!.rules.hasDatabaseRules)
+        ? usersNotStored
+        : "";
     const object = deniedObject(denial, command, args);
     client.state.lastCommand = command.fullName;
     this.logDenial(client, denial.reason, object, client.state.user);
@@ -277,7 +279,7 @@ export class AccessControl {
    * that user's ACL. If memory is full, the prefix is `KVORUM FULL user`, which also rejects those that need
    * memory; `KVORUM NOLEASE user` rejects only lease grants. Other commands are returned unchanged, as are the
    * scripts of unrestricted users while no limit is reached. A script without keys from the port for cluster clients
-   * always gets a prefix, with `oneShardSuffix`. FT.DROPINDEX of a restricted user gets `KVORUM FOR user`.
+   * always gets a prefix, with `oneShardSuffix`. The other writes of `needsUser` get `KVORUM FOR user`.
    */
   named(
     { user, port }: ClientState,
@@ -295,7 +297,8 @@ export class AccessControl {
     const isUnrestricted = this.#isOpen || this.users.get(user)?.isAll === true;
     if (isUnrestricted && !isMemoryFull && !refusesLeases && !isOneShard) return args;
     const { inner, innerAt: at } = command;
-    if (!(isUnrestricted ? runsScript(inner) : needsUser(inner))) return args;
+    const isConfined = this.#users.get(user)?.rules.hasDatabaseRules === true;
+    if (!(isUnrestricted ? runsScript(inner) : needsUser(inner, isConfined))) return args;
     const prefixed = new BulkList();
     prefixed.addArguments(args, 0, at);
     const mayBeExhausted = isMemoryFull && replica.store.settings.hasBudgets && settings.hasDefaultLimit;
@@ -407,7 +410,7 @@ export class AccessControl {
 }
 
 const usersNotStored =
-  "LOADING the configured users are not stored in the cluster yet, so scripts and FT.DROPINDEX cannot run";
+  "LOADING the configured users are not stored in the cluster yet, so scripts, FT.DROPINDEX and LEASE REVOKE cannot run";
 
 function selectorsOf({ rules }: User): string {
   return rules.selectors.map(({ text }) => text).join("\n");

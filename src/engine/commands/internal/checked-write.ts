@@ -1,16 +1,17 @@
 import { Arguments } from "../../../protocol/arguments.ts";
+import { needsUser } from "../../../protocol/commands/prefixes.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { denialMessage, denialOf, deniedObject } from "../../state/users/user.ts";
 import { introducedIn } from "../../version.ts";
 
 /**
- * The prefix that a member adds to FT.DROPINDEX of a user with restricted permissions:
+ * The prefix that a member adds to FT.DROPINDEX of a restricted user, and to LEASE REVOKE of one with rules for databases:
  *
  *     KVORUM FOR joe FT.DROPINDEX index DD
  *
- * The index may be replaced before the entry is applied, so every member checks its prefixes then. Unlike KVORUM AS,
- * the prefix begins no transaction, and the write can run in time slices.
+ * The index may be replaced, or the lease may get keys, before the entry is applied, so every member checks them then.
+ * Unlike KVORUM AS, the prefix begins no transaction, and the write can run in time slices.
  */
 export const checkedWriteCommands: EngineCommands = {
   "kvorum|for": { run: runIfAllowed, since: introducedIn.searchIndexes, allocates: "none", event: "none" },
@@ -19,8 +20,8 @@ export const checkedWriteCommands: EngineCommands = {
 function runIfAllowed(x: Execution): void {
   const { args, db, state, out } = x;
   const { inner: command, innerAt } = x.command;
-  if (command.reaches !== "dropsIndex") {
-    out.error("ERR KVORUM FOR executes FT.DROPINDEX only");
+  if (command.script !== undefined || !needsUser(command, true)) {
+    out.error("ERR KVORUM FOR executes FT.DROPINDEX and LEASE REVOKE only");
     return;
   }
   inner.takeRest(args, innerAt);
