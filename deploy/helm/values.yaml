@@ -29,7 +29,8 @@ existingSecret: ""
 
 # kvorum settings (docs/reference/configuration.md), such as { maxmemory: 2gb, history-age: 600 }.
 # They override the values that the chart sets, and `env` overrides both.
-# If etcd clients and a Redis cache share the cluster, set etcd-database: 15 (docs/guides/kubernetes.md).
+# If a cache shares the cluster with other uses, set maxmemory-databases: "0 0 allkeys-lru" and etcd-database: 15
+# (docs/operations/production.md).
 # maxmemory defaults to a share of resources.limits.memory (docs/reference/limits.md).
 # engine-version-max lets you undo an upgrade (docs/operations/upgrade.md). Set it to 0 to end that hold.
 settings: {}

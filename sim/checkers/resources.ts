@@ -60,7 +60,8 @@ export function boundsAtRest(nodes: number): Bounds {
     ...each("Arena PagePool.users BorrowedPages.users", any),
     "tables.settings": any,
     tableBytes: 2 * nodeBytesMax,
-    ...each("tables.scriptTime tables.scriptGrowth", 1),
+    "tables.scriptTime": 1,
+    "tables.scriptGrowth": 1 + limits.databases,
     // What a cluster keeps from engine version 7: the revision of its upgrade, and the scripts that were aborted.
     "tables.etcdMarks": 1,
     "Penalties.byName": penalizedScriptsMax,
@@ -115,7 +116,10 @@ export function boundsAtRest(nodes: number): Bounds {
       "Wal.appendedBytes LagHistory.first Holder.lateCount MemoryLimit AccessControl.loadedChangeCount",
       any,
     ),
-    ...each("GrowthLimit PagePool.droppedBytes ReplyWriter.bulkBytes History.entryBytes", any),
+    ...each(
+      "GrowthLimit DatabaseGrowth ReplicatedSettings.leaderPolicy InheritedExcess PagePool.droppedBytes ReplyWriter.bulkBytes History.entryBytes",
+      any,
+    ),
     ...each("Reservations.reservedBytes Growth EvictionQueue.unmarkedBytes", any),
     ...each("Evictor.creditBytes Slab.expectedBytes WriteMemory UsageReport", any),
     ...each("TransactionBudget.cachedBytes TransactionBudget.compiledBytes", any),

@@ -10,7 +10,7 @@ export const applications: readonly Mutant[] = [
     bug: "The client that started waiting for a key last gets the next element.",
     rule: "Waiters are served in arrival order (src/engine/state/waiters/README.md).",
     foundBy: ["simulator"],
-    file: "engine/executor/serving.js",
+    file: "engine/executor/blocked/serving.js",
     right: "const next = state.waiters.next(ready, kindOf(keyspace.arena, handle), after);",
     wrong: `const kind = kindOf(keyspace.arena, handle);
         let next = state.waiters.next(ready, kind, after);
@@ -40,7 +40,7 @@ export const applications: readonly Mutant[] = [
     bug: "A push leaves the element of an unconfirmed client in its key, where the next command can remove it.",
     rule: "A write serves blocked clients before the next command (src/engine/state/waiters/README.md).",
     foundBy: ["simulator"],
-    file: "engine/executor/holding.js",
+    file: "engine/executor/blocked/holding.js",
     right: "return rules.heldReplies &&",
     wrong: "return false &&",
   },
@@ -49,7 +49,7 @@ export const applications: readonly Mutant[] = [
     bug: "The element of a client that was never confirmed is not put back.",
     rule: "A held command is undone when its waiter is removed (src/engine/state/waiters/README.md).",
     foundBy: ["simulator"],
-    file: "engine/executor/holding.js",
+    file: "engine/executor/blocked/holding.js",
     right: "isUndone = executor.undo(waiter)",
     wrong: "isUndone = true",
   },

@@ -30,7 +30,7 @@ export const etcd: readonly Mutant[] = [
     file: "engine/state/eviction/eviction.js",
     right: "if (this.#state.isReservedForEtcd(db))",
     wrong: "if (false)",
-    also: { right: ".filter(({ db }) => !this.#state.isReservedForEtcd(db))", wrong: "" },
+    also: { right: "this.#state.isReservedForEtcd(db) ? undefined :", wrong: "" },
   },
   {
     name: "snapshot-during-sliced-write",

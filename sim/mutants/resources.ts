@@ -1,8 +1,10 @@
 import type { Mutant } from "./mutant.ts";
 
 const recounted = "Each memory counter equals a recount from the data (sim/checkers/memory).";
+const limited =
+  "A database without eviction loses no key, and each limit holds within its margin (sim/run/tenant-client.ts).";
 
-/** Leaks and wrong memory counters, which change no reply. */
+/** Leaks, wrong memory counters and wrong limits. */
 export const resources: readonly Mutant[] = [
   {
     name: "closed-client-stays-counted",
@@ -30,5 +32,23 @@ export const resources: readonly Mutant[] = [
     file: "engine/state/sessions/session.js",
     right: "this.#count(session, -bytes);",
     wrong: "",
+  },
+  {
+    name: "sessions-follow-global-policy",
+    bug: "maxmemory-policy also evicts the keys of a database whose own policy is noeviction.",
+    rule: limited,
+    foundBy: ["simulator"],
+    file: "engine/state/eviction/eviction.js",
+    right: "includes(keyspace.db) ? this.policyOf(keyspace.db) : undefined",
+    wrong: "this.policyOf(0)",
+  },
+  {
+    name: "script-exceeds-database-limit",
+    bug: "A script or transaction is committed although it has taken a database beyond its margin.",
+    rule: limited,
+    foundBy: ["simulator"],
+    file: "engine/state/scripts/database-growth.js",
+    right: "bytes > 0 && !this.fits(db, 0)",
+    wrong: "false",
   },
 ];

@@ -6,6 +6,7 @@ import { engineVersionMax } from "../../src/engine/version.ts";
 import type { Reply } from "../../src/protocol/reply.ts";
 import { type CallArgument, call } from "../../src/replica/caller.ts";
 import type { Server } from "../../src/server/server.ts";
+import type { ServerSettings } from "../../src/settings/settings.ts";
 import { type Census, takeCensus } from "../checkers/census.ts";
 import { type Violation, Violations } from "../checkers/checker.ts";
 import { type Bounds, boundsAtRest, excessOf } from "../checkers/resources.ts";
@@ -87,7 +88,10 @@ export function restingMember({ process, server, engine, durable }: NodeProcess)
 }
 
 /** Starts a node like this one as the only member in a separate world, and returns its process after a short idle time. */
-export async function startNewMember({ id, options }: SimNode): Promise<RestingMember> {
+export async function startNewMember(
+  { id, options }: SimNode,
+  settings: Partial<ServerSettings> = {},
+): Promise<RestingMember> {
   const world = new SimWorld(new Prng(1), options.knobs);
   const { scheduler } = world;
   const first = { members: [{ id, isVoter: true, about: "1" }] };
@@ -96,7 +100,7 @@ export async function startNewMember({ id, options }: SimNode): Promise<RestingM
   const sockets = new SimSockets(scheduler, world.fork());
   const node = new SimNode(
     id,
-    { ...options, first, opened: (opened) => serverOf(opened, sockets, () => {}) },
+    { ...options, first, opened: (opened) => serverOf(opened, sockets, () => {}, settings) },
     observer,
   );
   world.network.oldReleases = 0;

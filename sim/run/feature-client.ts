@@ -1,3 +1,4 @@
+import type { DatabaseLimit } from "../../src/settings/database-limits.ts";
 import { type Violation, Violations } from "../checkers/checker.ts";
 import { SimProcess } from "../machine/process.ts";
 import type { SimSockets } from "../network/sockets.ts";
@@ -6,6 +7,8 @@ import type { Scheduler } from "../world/scheduler.ts";
 
 /** A client that uses one feature on keys of its own, and checks the results itself. */
 export interface FeatureClient {
+  /** The entries of `maxmemory-databases` that it needs on all nodes. */
+  readonly databases?: readonly DatabaseLimit[];
   begin(): void;
   /** Tells the client to finish its work. */
   leave(): void;

@@ -9,9 +9,15 @@ import type { FeatureClient } from "./feature-client.ts";
 import type { SimNode } from "./node.ts";
 import { clientPort } from "./node-server.ts";
 import { SearchClient } from "./search/search-client.ts";
+import { TenantClient } from "./tenant-client.ts";
 
-export const features = ["caching", "expiry", "returns", "search"] as const;
+export const features = ["caching", "expiry", "returns", "search", "tenants"] as const;
 export type Feature = (typeof features)[number];
+
+/** Returns the features of a run. Half of the runs have no tenants, and so the default of `maxmemory-databases`. */
+export function featuresOf(seed: number): readonly Feature[] {
+  return features.filter((feature) => feature !== "tenants" || seed % 2 === 0);
+}
 
 export interface FeatureParts {
   readonly world: SimWorld;
@@ -44,6 +50,11 @@ export function clientOf(feature: Feature, { world, nodes, ...parts }: FeaturePa
             ({ id, alive }) =>
               address === `${id}:${clientPort}` && (alive?.directory?.identity.boot ?? 0) > 1,
           ),
+      });
+    case "tenants":
+      return new TenantClient({
+        ...{ ...parts, scheduler, random, pickAddress },
+        ...{ nodes, policy: knobs.cache?.policy ?? "noeviction" },
       });
   }
 }

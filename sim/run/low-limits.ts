@@ -69,6 +69,7 @@ const capacities: Limits<readonly number[]> = {
   nodesFreedPerTick: [4],
   evictedPerCommand: [1, 4],
   evictionCandidatesMax: [16],
+  marginBytesMin: [100],
   recentWaiterKeysMax: [1],
   recentWaiterBytesMax: [16],
   sparePagesMax: [0, 1],

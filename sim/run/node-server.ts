@@ -45,11 +45,14 @@ export function serverOf(
 }
 
 /** One page holds everything that a run writes, so maxmemory counts the bytes of the records, and the rest as deleted data. */
-function countOnlyRecords({ budget, settings }: Server, nodeProcess: NodeProcess): void {
+function countOnlyRecords({ budget, settings, memory, replica }: Server, nodeProcess: NodeProcess): void {
   const engine = nodeProcess.engine!;
+  replica.store.bytesOf = (db) => engine.keyspaces[db]!.usedBytes;
   budget.assess = (hasDefragmented) => {
     const usage = budget.measure(hasDefragmented);
-    const reservedBytes = engine.etcdDatabase === 0 ? 0 : engine.etcdKeyspace.usedBytes;
+    let reservedBytes = engine.etcdDatabase === 0 ? 0 : engine.etcdKeyspace.usedBytes;
+    // The tenants would leave no room for the other clients.
+    for (const { budget: own } of memory.databases) reservedBytes += own.assess().countedBytes;
     const countedBytes = nodeProcess.node.hasMemoryLimit ? engine.recordBytes - reservedBytes : 0;
     const restBytes = assess(usage, settings).residentBytes - countedBytes;
     const storeBytes = usage.storeBytes + Math.max(0, -restBytes);

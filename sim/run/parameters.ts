@@ -16,7 +16,7 @@ export interface RunParameters {
   readonly splits: SplitParameters;
   /** The limits that the run lowers. */
   readonly limits: Limits;
-  /** The features that have a client in a run of a single Raft group. Runs with shards read only "search". Without `parameters`, all have one. */
+  /** The features that have a client in a run of a single Raft group. Runs with shards read only "search". Without `parameters`, see `featuresOf`. */
   readonly features: readonly Feature[];
   /** Whether the run ends with the check of resources at rest. With shards, this also adds the feature clients. Without `parameters`, it does. */
   readonly checksResources: boolean;

@@ -3,6 +3,7 @@ import { observeReached } from "../../src/base/reached.ts";
 import type { Member } from "../../src/raft/configuration.ts";
 import { tickMs } from "../../src/replica/tick.ts";
 import type { Server } from "../../src/server/server.ts";
+import type { ServerSettings } from "../../src/settings/settings.ts";
 import { lowerLimits } from "../../test/support/with-limits.ts";
 import { type Violation, Violations } from "../checkers/checker.ts";
 import { checkHistory, type Judgement } from "../checkers/history.ts";
@@ -25,7 +26,7 @@ import { ClusterObserver } from "./cluster-observer.ts";
 import { CollectionSource } from "./collections.ts";
 import { sliceEtcdRequests } from "./etcd/slicing.ts";
 import type { FeatureClient } from "./feature-client.ts";
-import { clientOf, features } from "./feature-clients.ts";
+import { clientOf, featuresOf } from "./feature-clients.ts";
 import { GreedyClient, sendOverLink } from "./greedy-client.ts";
 import { describeLimits, drawLimits, type Limits } from "./low-limits.ts";
 import { type NodeProcess, SimNode } from "./node.ts";
@@ -166,7 +167,7 @@ export class SimRun {
     this.#addNodes(first);
     this.#addClients();
     const shared = { world: this.world, sockets: this.#sockets, nodes: this.#nodes, reached: this.#reached };
-    this.#featureClients = (parameters?.features ?? features).map((feature) =>
+    this.#featureClients = (parameters?.features ?? featuresOf(seed)).map((feature) =>
       clientOf(feature, { ...shared, usesLeases: workload.usesLeases === true }),
     );
     this.#operator = new ClusterOperator(this.world, this.#nodes);
@@ -322,7 +323,7 @@ export class SimRun {
       this.#ofResources = await checkAtRest({
         seed: this.#seed,
         ids: this.#nodes.map(({ id }) => id),
-        newMember: await startNewMember(this.#nodes[0]!),
+        newMember: await startNewMember(this.#nodes[0]!, this.#featureSettings),
         members: this.#members.map(({ nodeProcess }) => restingMember(nodeProcess!)),
         advance: (ms) => this.#advance(scheduler.nowMs + ms),
       });
@@ -518,10 +519,15 @@ export class SimRun {
     }
   }
 
+  get #featureSettings(): Partial<ServerSettings> {
+    return { maxmemoryDatabases: this.#featureClients.flatMap(({ databases = [] }) => databases) };
+  }
+
   #opened(nodeProcess: NodeProcess): Server {
     const programs = this.#programs;
     programs?.opened(nodeProcess);
     return serverOf(nodeProcess, this.#sockets, (message) => this.#violations.add(message), {
+      ...this.#featureSettings,
       ...(programs && { historyBytesMax: programs.historyBytesMax }),
       // Eviction would remove the keys of locks and leases.
       ...(programs?.counts.programs && { maxmemoryBytes: 0 }),

@@ -27,6 +27,7 @@ const mainNames: readonly string[] = [
   "backup-dir",
   "backup-log-interval",
   "etcd-listen",
+  "etcd-database",
   "http-listen",
   "redis-mode",
 ];

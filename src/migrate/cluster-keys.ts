@@ -3,6 +3,7 @@ import { KvorumError } from "../base/errors.ts";
 import { limits } from "../base/limits.ts";
 import type { KvClient } from "../client/api/client.ts";
 import { ConnectionError, KvClientError } from "../client/errors.ts";
+import { commandNamed } from "../protocol/commands/table.ts";
 import { type Reply, ReplyError } from "../protocol/reply.ts";
 import type { RequestArgument } from "../protocol/request-encoder.ts";
 import type { ShardInfo } from "../protocol/shard-map.ts";
@@ -38,6 +39,8 @@ export type Databases = ReadonlyMap<number, number>;
  * FUNCTION LOAD to all shards.
  */
 export class ClusterKeys {
+  /** The databases that have received a command that stores data. */
+  readonly writtenDatabases: Set<number> = new Set();
   readonly #target: Target;
   readonly #clients = new Map<number, Promise<KvClient>>();
   /** The name of the cluster in error messages. */
@@ -74,6 +77,7 @@ export class ClusterKeys {
   /** Sends a command to database `db`. Resolves with the reply, which may be any error. */
   async call(db: number, words: readonly RequestArgument[]): Promise<Reply> {
     const client = await this.#clientOf(db);
+    if (commandNamed(String(words[0]).toLowerCase())?.denyOom) this.writtenDatabases.add(db);
     try {
       return await callCluster(client, words);
     } catch (error) {
@@ -208,7 +212,7 @@ function adviceOf(words: readonly RequestArgument[], { code }: ReplyError): stri
   const key = words[words[0] === "EVAL" ? 3 : 1];
   if (!Buffer.isBuffer(key) || !isStagingName(key, 0, key.length)) return "";
   if (code === "OOM")
-    return "; replacing a large key needs room for both its old and its new value: raise maxmemory, or delete the key first";
+    return "; replacing a large key needs room for both its old and its new value: raise the memory limit, or delete the key first";
   if (code !== "NOPERM") return "";
   return "; a large value is built in a staging key: allow +eval +@keyspace, and the names KEY:kvorum-import:*";
 }

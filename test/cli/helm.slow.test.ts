@@ -156,6 +156,21 @@ settings: { maxmemory: 1500000000, backup-interval: 1209600, tls-plain: no, tls-
     assert.deepEqual([values, warnings], [["1500000000", "1209600", "no", "a,b", "0"], []]);
   });
 
+  test("writes the limits of databases as a text, a list or a map", async () => {
+    for (const value of [
+      "0 0 allkeys-lru 1 1mb noeviction",
+      "[0 0 allkeys-lru, 1 1mb noeviction]",
+      "{ 0: 0 allkeys-lru, 1: 1mb noeviction }",
+    ]) {
+      const { StatefulSet } = await render(`settings: { maxmemory-databases: ${value} }`);
+      const { env } = StatefulSet!.spec.template.spec.containers[0]!;
+      const variable = env.find(({ name }) => name === "KVORUM_MAXMEMORY_DATABASES")!;
+      const { settings } = readConfig({ flags: {}, environment: { [variable.name]: variable.value } });
+      const { value: read } = settings.find(({ name }) => name === "maxmemory-databases")!;
+      assert.equal(read, "0 0 allkeys-lru 1 1048576 noeviction");
+    }
+  });
+
   test("takes numeric secrets, and rejects those that YAML has changed", async () => {
     const { Secret } = await render(
       "{ password: 123456789012, clusterSecretPrevious: 0 }",

@@ -2,20 +2,31 @@ import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { configurationOf, PageCluster, page, password } from "../production/page-cluster.ts";
+import { configuration, PageCluster, page, password } from "../production/page-cluster.ts";
 import { runKvorum } from "../support/command-line.ts";
 import { until } from "../support/until.ts";
 
 const clusterPage = readFileSync(join(import.meta.dirname, "../../../docs/operations/cluster.md"), "utf8");
 
-test("the cache starts, and a failed member is replaced as the page describes", async () => {
+test("the cluster starts, and a failed member is replaced as the page describes", async () => {
   await using cluster = new PageCluster();
-  await cluster.start(configurationOf("Cache"));
-  assert.match(await cluster.call("info", "memory"), /maxmemory_policy:allkeys-lru/);
+  await cluster.start(configuration);
+  assert.match(await cluster.call("info", "databases"), /policy=allkeys-lru/);
+  await cluster.succeed(
+    cluster
+      .local(/kvorum (call .*)/.exec(page)![1]!)
+      .replaceAll("'", "")
+      .split(" "),
+  );
+  const url = cluster.local(/`(rediss:.*)`/.exec(page)![1]!);
+  assert.equal(
+    (await cluster.succeed(["set", "session", "1", "-c", url, "--tls-ca", "tls/ca.crt"])).stdout,
+    "OK\n",
+  );
   await cluster.members.get(3)!.kill();
   await cluster.untilStatus("No more members may fail: 2 of 3");
   const steps = clusterPage.split("## Replace a node\n")[1]!;
-  const yaml = configurationOf("Cache").replace(/^cluster: .*/m, /cluster: n1=.*/.exec(steps)![0]);
+  const yaml = configuration.replace(/^cluster: .*/m, /cluster: n1=.*/.exec(steps)![0]);
   cluster.startMember(4, yaml);
   await cluster.untilStatus("3 of 4 voters are healthy");
   await cluster.call(.../`kvorum (member remove .*?)`/.exec(steps)![1]!.split(" "));
@@ -31,9 +42,9 @@ test("the cache starts, and a failed member is replaced as the page describes", 
   assert.equal(await cluster.call("get", "greeting"), "hello\n");
 });
 
-test("the store for sessions and queues starts, writes backups, and can be restored to a typed time", async () => {
+test("the cluster writes backups, and can be restored to a typed time", async () => {
   await using cluster = new PageCluster();
-  await cluster.start(configurationOf("Sessions and queues"));
+  await cluster.start(configuration);
   const backups = join(cluster.folder.path, "backups");
   await until(() => existsSync(backups) && readdirSync(backups).some((name) => name.endsWith(".kvorum")));
   await cluster.call("status", "--check");
@@ -58,29 +69,30 @@ test("the store for sessions and queues starts, writes backups, and can be resto
   assert.match(restored.stdout, /restored 1 key/);
 });
 
-test("the store for coordination starts, and etcd clients log in as root", async () => {
+test("etcd clients log in as root, and have a database of their own", async () => {
   await using cluster = new PageCluster();
-  await cluster.start(configurationOf("Coordination"));
+  await cluster.start(configuration);
   const post = (path: string, body: object, authorization = ""): Promise<Response> =>
     fetch(`http://${cluster.local("10.0.0.2:2379")}/v3/${path}`, {
       method: "POST",
       body: JSON.stringify(body),
       headers: { authorization },
     });
+  await cluster.call("set", "greeting", "bonjour", "--db", "15");
   const range = { key: btoa("greeting") };
   assert.equal((await post("kv/range", range)).ok, false);
   const { token } = (await (await post("auth/authenticate", { name: "root", password })).json()) as {
     token: string;
   };
-  assert.ok((await (await post("kv/range", range, token)).text()).includes(btoa("hello")));
+  assert.ok((await (await post("kv/range", range, token)).text()).includes(btoa("bonjour")));
 });
 
 test("start --help lists the page's settings first, and all others as advanced", async () => {
   const [main, advanced] = (await runKvorum(["start", "--help"])).stdout.split("\nAdvanced options:\n");
-  const used = page.match(/(?<=^|`)[a-z-]+(?=: )/gm)!;
+  const used = page.match(/(?<=^|`)[a-z-]+(?=:\s)/gm)!;
   assert.deepEqual(
     new Set(main!.match(/(?<=^ {2}--)[a-z-]+/gm)),
-    new Set(["config", "data", "requirepass", ...used]),
+    new Set(["config", "data", "requirepass", "maxmemory", "maxmemory-policy", ...used]),
   );
   assert.match(advanced!, /--read-quorum.*--ready-file/s);
 });

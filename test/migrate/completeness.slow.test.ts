@@ -159,3 +159,29 @@ test("a refused library, or keys that the cluster evicts, fail the import", asyn
   match(evicted.stderr, /^not copied: \d+ keys that the cluster evicted during the import/);
   equal(evicted.code, 1);
 });
+
+test("an import ignores the evictions of other databases, and stops at the limit of its own", async () => {
+  await using source = await LiveServer.start();
+  await using target = await LiveServer.start();
+  await using theirs = connect(source.port);
+  await using ours = connect(target.port);
+  await theirs.select(1);
+  for (let i = 0; i < 100; i++) await theirs.set(`k${i}`, Buffer.alloc(50_000, i));
+  const importWith = async (limit: string): ReturnType<typeof importFrom> => {
+    await ours.flushall();
+    await ours.config("SET", "maxmemory-databases", `0 1mb allkeys-lru 1 ${limit} noeviction`);
+    const running = importFrom(`redis://127.0.0.1:${source.port}`, target.port);
+    let [isRunning, count] = [true, 0];
+    void running.finally(() => {
+      isRunning = false;
+    });
+    while (isRunning) await ours.set(`page${count++}`, Buffer.alloc(100_000));
+    return running;
+  };
+  const fitting = await importWith("10mb");
+  equal(fitting.code, 0, fitting.stderr);
+  match(await ours.info("stats"), /evicted_keys:[1-9]/);
+  const refused = await importWith("2mb");
+  match(refused.stderr, /database 1 would exceed its limit/);
+  equal(refused.code, 1);
+});

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { parse } from "yaml";
 import { type Ending, type Running, runKvorum, startKvorum } from "../support/command-line.ts";
 import { reservePort } from "../support/ports.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
@@ -13,11 +12,7 @@ export const page: string = readFileSync(
 );
 export const password = "production-test";
 
-export function configurationOf(title: string): string {
-  const yaml = /```yaml\n(.*?)```/s.exec(page.split(`### ${title}\n`)[1]!)![1]!;
-  assert.ok(["requirepass", ...Object.keys(parse(yaml))].length <= 10);
-  return yaml;
-}
+export const configuration: string = /```yaml\n(.*?)```/s.exec(page)![1]!;
 
 /** The cluster of the production page, with its addresses mapped to loopback ports and its paths to a temporary folder. */
 export class PageCluster {

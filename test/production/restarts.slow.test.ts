@@ -6,17 +6,20 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { KvClient } from "../../src/client/api/client.ts";
 import { testSize } from "../support/test-size.ts";
 import { until } from "../support/until.ts";
-import { configurationOf, PageCluster, password } from "./page-cluster.ts";
+import { neighbors, tenantDatabase } from "./neighbors.ts";
+import { configuration, PageCluster, password } from "./page-cluster.ts";
 import { etcdClient, uses } from "./uses.ts";
 
 const members = [1, 2, 3];
 /** Enough data that a start takes longer than a login. */
 const megabytes = testSize(40, 1_000);
+/** The process takes 80 MiB, and the initial data most of the rest. A container's default limit is half of its memory. */
+const limit = testSize(`maxmemory: ${85 + megabytes}mb`, `container-memory: ${2 * (85 + megabytes)}mb`);
 const pauseMs = 20;
 
-test("no request of the seven uses fails during a rolling restart and after a leader kill", async (t) => {
+test("no request of the seven uses fails beside a cache burst and a full database, during a rolling restart and after a leader kill", async (t) => {
   await using cluster = new PageCluster();
-  const yaml = `${configurationOf("Coordination")}rest-listen: 10.0.0.1:8079\n`;
+  const yaml = `${configuration}  - ${tenantDatabase} 2mb noeviction\nrest-listen: 10.0.0.1:8079\n${limit}\n`;
   await cluster.start(yaml);
   const at = (port: number): string[] => members.map((n) => cluster.local(`10.0.0.${n}:${port}`));
   const ca = readFileSync(join(cluster.folder.path, "tls/ca.crt"));
@@ -40,15 +43,18 @@ test("no request of the seven uses fails during a rolling restart and after a le
   t.after(() => {
     isRunning = false;
   });
-  for (const [username, { rules, brokenConnection, open }] of Object.entries(uses)) {
+  for (const [username, { database, rules, brokenConnection, open }] of Object.entries({
+    ...uses,
+    ...neighbors,
+  })) {
     const own = `secret-of-${username}`;
-    await admin.send(["ACL", "SETUSER", username, "on", `>${own}`, ...rules.split(" ")]);
+    await admin.send(["ACL", "SETUSER", username, "on", `>${own}`, `db=${database}`, ...rules.split(" ")]);
     const onError = ({ message }: Error): void => {
       const failure = `${username}: ${message}`;
       if (isRunning && !brokenConnection?.test(message))
         failures.set(failure, (failures.get(failure) ?? 0) + 1);
     };
-    const application = await open({ ...addresses, username, password: own, onError });
+    const application = await open({ ...addresses, database, username, password: own, onError });
     t.after(() => void application.close());
     for (const work of application.workers) {
       const done = { rounds: 0 };
@@ -74,13 +80,26 @@ test("no request of the seven uses fails during a rolling restart and after a le
     await cluster.members.get(n)!.sees(/serves on/);
     await settle();
   };
+  /** Waits until the cache has evicted keys, and the tenant is full. */
+  const untilFull = async (): Promise<void> => {
+    const evicted = /^database0:.*evicted_keys=[1-9]/m;
+    const full = new RegExp(`^database${tenantDatabase}:.*almost_full=1`, "m");
+    const isFull = (info: string): boolean => evicted.test(info) && full.test(info);
+    await until(async () => failures.size > 0 || isFull(await cluster.call("info", "databases")), 200);
+  };
+  await untilFull();
   await settle();
   for (const n of members) await restart(n, "stop");
   const { leader } = JSON.parse(await cluster.call("status", "--json"));
   await restart(Number(leader.slice(1)), "kill");
+  await untilFull();
   isRunning = false;
 
   assert.deepEqual(failures, new Map());
+  assert.deepEqual(
+    (await cluster.call("info", "databases")).match(/^database\d+(?=:.*evicted_keys=[1-9])/gm),
+    ["database0"],
+  );
   for (const member of cluster.members.values())
     assert.doesNotMatch(member.stderr, /unknown user|secret-of-/);
   t.diagnostic(`${progress.reduce((sum, { rounds }) => sum + rounds, 0)} rounds`);

@@ -1,10 +1,12 @@
 import assert from "node:assert/strict";
+import { EventEmitter, once } from "node:events";
 import { request } from "node:https";
 import { text } from "node:stream/consumers";
 import { Etcd3 } from "etcd3";
 import { Redis } from "ioredis";
 import { createClient } from "redis";
 import { KvClient } from "../../src/client/api/client.ts";
+import type { Job } from "../../src/client/jobs/job.ts";
 import { restTokenOf } from "../../src/server/access/rest-token.ts";
 
 /** What an application is given: the addresses of all members, the CA, and its own user. */
@@ -13,6 +15,7 @@ export interface Access {
   readonly etcd: readonly string[];
   readonly rest: readonly string[];
   readonly ca: Buffer;
+  readonly database: number;
   readonly username: string;
   readonly password: string;
   /** Reports an error that the client emits outside of a request. */
@@ -26,7 +29,9 @@ export interface Application {
 }
 
 export interface Use {
-  /** The ACL rules of its user. */
+  /** Its database in the configuration of the production page. */
+  readonly database: number;
+  /** The other ACL rules of its user. */
   readonly rules: string;
   /** Matches the errors of a broken connection, if the client does not retry after them. */
   readonly brokenConnection?: RegExp;
@@ -39,6 +44,7 @@ const socketErrors =
 /** The uses of a cluster, by the name of the user. Clients that know only one address connect to each member. */
 export const uses: Readonly<Record<string, Use>> = {
   cache: {
+    database: 0,
     rules: "+@all -@dangerous +info ~cache:*",
     async open({ redis, ca, username, password, onError }) {
       const options = { username, password, tls: { ca }, maxRetriesPerRequest: null };
@@ -47,19 +53,20 @@ export const uses: Readonly<Record<string, Use>> = {
         client.on("error", (error) => socketErrors.test(error.message) || onError(error));
       const workers = clients.map((client, n) => async (round: number) => {
         await client.set(`cache:${n}`, round, "EX", 600);
-        assert.equal(await client.get(`cache:${n}`), String(round));
+        assert.ok([String(round), null].includes(await client.get(`cache:${n}`)));
       });
       return { workers, close: () => clients.map((client) => client.disconnect()) };
     },
   },
 
   sessions: {
-    rules: "+@read +@write ~session:*",
+    database: 1,
+    rules: "+@read +@write +select ~session:*",
     brokenConnection: socketErrors,
-    async open({ redis, ca, username, password, onError }) {
+    async open({ redis, ca, database, username, password, onError }) {
       const clients = redis.map((address) =>
         createClient({
-          url: `rediss://${address}`,
+          url: `rediss://${address}/${database}`,
           username,
           password,
           socket: { tls: true, ca },
@@ -67,15 +74,17 @@ export const uses: Readonly<Record<string, Use>> = {
         }).on("error", onError),
       );
       await Promise.all(clients.map((client) => client.connect()));
+      for (const [n, client] of clients.entries()) await client.hSet(`session:${n}`, "user", "ada");
       const workers = clients.map((client, n) => async (round: number) => {
         await client.hSet(`session:${n}`, { round });
-        assert.equal(await client.hGet(`session:${n}`, "round"), String(round));
+        assert.deepEqual(await client.hmGet(`session:${n}`, ["round", "user"]), [String(round), "ada"]);
       });
       return { workers, close: () => clients.map((client) => client.destroy()) };
     },
   },
 
   configuration: {
+    database: 3,
     rules: "+@all -@dangerous ~shop/*",
     async open(access) {
       const [writer, reader] = [kvClient(access, 0), kvClient(access, 1)];
@@ -91,6 +100,7 @@ export const uses: Readonly<Record<string, Use>> = {
   },
 
   discovery: {
+    database: 3,
     rules: "+@all -@dangerous ~services/*",
     async open(access) {
       const client = kvClient(access, 1);
@@ -103,6 +113,7 @@ export const uses: Readonly<Record<string, Use>> = {
   },
 
   locks: {
+    database: 3,
     rules: "+@all -@dangerous ~report*",
     async open(access) {
       const clients = [0, 1, 2].map((n) => kvClient(access, n));
@@ -116,15 +127,35 @@ export const uses: Readonly<Record<string, Use>> = {
     },
   },
 
+  jobs: {
+    database: 2,
+    rules: "+@all -@dangerous ~mails*",
+    async open(access) {
+      const [producer, worker] = [kvClient(access, 0), kvClient(access, 2)];
+      const finished = new EventEmitter();
+      const stop = new AbortController();
+      const handle = (job: Job<number>): void => void finished.emit(String(job.payload));
+      const options = { signal: stop.signal, onError: (error: unknown) => access.onError(error as Error) };
+      worker.consume("mails", "senders", handle, options).catch(options.onError);
+      const work = async (round: number): Promise<void> => {
+        await Promise.all([once(finished, String(round)), producer.jobs<number>("mails").add(round)]);
+      };
+      return { workers: [work], close: () => [stop.abort(), producer.destroy(), worker.destroy()] };
+    },
+  },
+
   flags: {
-    rules: "+@read +@write ~flag:*",
+    database: 3,
+    rules: "+@read +@write +select ~flag:*",
     brokenConnection: socketErrors,
-    async open({ rest, ca, username, password }) {
+    async open({ rest, ca, database, username, password }) {
       const authorization = `Bearer ${restTokenOf({ user: username, password: Buffer.from(password) })}`;
       const post = (address: string, ...command: string[]): Promise<string> =>
         new Promise((resolve, reject) => {
-          request(`https://${address}`, { method: "POST", ca, headers: { authorization } }, (response) =>
-            resolve(text(response)),
+          request(
+            `https://${address}/${database}`,
+            { method: "POST", ca, headers: { authorization } },
+            (response) => resolve(text(response)),
           )
             .on("error", reject)
             .end(JSON.stringify(command));
@@ -138,6 +169,7 @@ export const uses: Readonly<Record<string, Use>> = {
   },
 
   metadata: {
+    database: 15,
     rules: "role:metadata",
     brokenConnection:
       /^14 UNAVAILABLE: (?:Connection dropped|No connection established|read ECONNRESET|write EPIPE)/i,
@@ -153,8 +185,8 @@ export const uses: Readonly<Record<string, Use>> = {
 };
 
 /** Returns a client that has to discover the members other than the one with the index `n`. */
-function kvClient({ redis, ca, username, password }: Access, n: number): KvClient {
-  return new KvClient({ addresses: [redis[n]!], username, password, tls: { ca }, timeout: 60_000 });
+export function kvClient({ redis, ca, database, username, password }: Access, n: number): KvClient {
+  return new KvClient({ addresses: [redis[n]!], database, username, password, tls: { ca }, timeout: 60_000 });
 }
 
 export function etcdClient(address: string, ca: Buffer, username: string, password: string): Etcd3 {

@@ -281,3 +281,14 @@ test("ignored flags count toward the time limit of a library", () => {
   engine.engine.raiseVersion(10);
   assert.match(String(engine.run("FUNCTION", "LOAD", library)), /FUNCTION LOAD timeout/);
 });
+
+test("a path that begins with a number selects that database, for its request only", async () => {
+  assert.equal(await send("/3/set/placed/three"), '200 {"result":"OK"}');
+  assert.equal(await send("/get/placed"), '200 {"result":null}');
+  assert.equal(await send("/3", ["GET", "placed"]), '200 {"result":"three"}');
+  assert.equal(await send("/3/", ["GET", "placed"]), '200 {"result":"three"}');
+  assert.equal(await send("/3/multi-exec", [["GET", "placed"]]), '200 [{"result":"three"}]');
+  assert.equal(await send("/3/pipeline", [["GET", "placed"]]), '200 [{"result":"three"}]');
+  assert.equal(await send("/99/get/placed"), '400 {"error":"ERR DB index is out of range"}');
+  assert.equal(await send("/get/placed"), '200 {"result":null}');
+});

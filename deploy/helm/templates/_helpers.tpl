@@ -43,6 +43,7 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{- define "kvorum.setting" -}}
 {{- if kindIs "bool" . }}{{ ternary "yes" "no" . }}
 {{- else if kindIs "slice" . }}{{ range $i, $item := . }}{{ if $i }},{{ end }}{{ include "kvorum.text" $item }}{{ end }}
+{{- else if kindIs "map" . }}{{ range $key, $item := . }}{{ $key }} {{ include "kvorum.text" $item }} {{ end }}
 {{- else }}{{ include "kvorum.text" . }}
 {{- end }}
 {{- end }}

@@ -290,6 +290,14 @@ export const raftGroup: Readonly<Record<string, RunOptions>> = {
     { seconds: 10, clients: 0 },
     { knobs: slowDisk, raft: slowElections, features: ["returns"] },
   ),
+  tenants: scenario(
+    { seconds: 10, clients: 1 },
+    {
+      knobs: { cache: { bytes: 2_000, policy: "allkeys-random" } },
+      features: ["tenants"],
+      limits: { marginBytesMin: 100 },
+    },
+  ),
   "single-node": scenario({ seconds: 3, voters: 1 }, { knobs: slowDisk, workload: busy }),
   sleep: scenario(
     { seconds: 40, clients: 1, faults: ["sleep"] },

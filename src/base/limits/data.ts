@@ -234,4 +234,6 @@ export const dataLimits = {
    * writes still share log entries just below the limit.
    */
   pendingWritesShare: 0.001,
+  /** The smallest margin above a memory limit, which lets the jobs and scripts of a small store allocate a few pages. */
+  marginBytesMin: 524_288,
 } as const;

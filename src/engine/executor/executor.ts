@@ -15,13 +15,13 @@ import { Demand, pagesAmple, pagesReserved, scriptPagesMaxOf } from "../storage/
 import { createdOf } from "../storage/memory/record.ts";
 import { rulesAt } from "../version.ts";
 import { applyTransaction } from "./apply-transaction.ts";
+import { serveWaiters } from "./blocked/serving.ts";
 import { Branch } from "./branch.ts";
 import { runWithinDatabaseLimit } from "./database-limits.ts";
 import type { Attempt, EngineCommand } from "./engine-command.ts";
 import type { CommandTable, Execution, NestedExecutor, Slice } from "./execution.ts";
 import { LegacyWriteMemory } from "./legacy-write-memory.ts";
 import { forEachNested } from "./nested-commands.ts";
-import { serveWaiters } from "./serving.ts";
 import { slotRefusal } from "./slot-check.ts";
 import { heldWork, isCostly, isCostlyInTransaction, requestWork } from "./work.ts";
 import { WriteMemory } from "./write-memory.ts";

@@ -34,6 +34,8 @@ export class RestConnection extends Bridge implements CountedClient {
   #client: InnerStream | undefined;
   /** The login that `#client` has completed. */
   #login: TokenLogin | undefined;
+  /** The database that `#client` has selected. */
+  #db = 0;
   /** Receives the replies of `#client`; undefined while it has no commands. */
   #receiver: Receiver | undefined;
   /** Fails the request whose body is being received. */
@@ -74,6 +76,7 @@ export class RestConnection extends Bridge implements CountedClient {
       // The password may have changed while the body arrived.
       await this.#authenticate(request, token);
       call = activity.during(() => callOf(this.#server, target, body));
+      if (target.db !== this.#db) await this.#select(target.db);
       await this.#execute(call, request, response);
     } catch (error) {
       if (!(error instanceof HttpError)) throw error;
@@ -241,9 +244,15 @@ export class RestConnection extends Bridge implements CountedClient {
     const client = new InnerStream(this.#server, this.#stream, receiver, { ignoresRedirects: true });
     if (refusal !== "") throw new HttpError(503, refusal);
     this.#client = client;
+    this.#db = 0;
     if (login.command !== undefined) await this.#expectOk(login.command);
     this.#login = login;
     this.hasLoggedIn = true;
+  }
+
+  async #select(db: number): Promise<void> {
+    await this.#expectOk(encodeRequest(["SELECT", db]));
+    this.#db = db;
   }
 
   /** The node has closed the client: for CLIENT KILL, a limit or its shutdown. That applies to the HTTP connection too. */

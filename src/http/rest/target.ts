@@ -2,6 +2,8 @@ import { HttpError } from "../http-error.ts";
 
 /** The parts of a request's URL. Its texts are percent-decoded, and have one character per byte. */
 export interface Target {
+  /** The number with which the path may begin, as in a Redis URL. */
+  readonly db: number;
   readonly path: readonly string[];
   /** The names and values of the query, except for `_token`. */
   readonly query: readonly string[];
@@ -9,12 +11,13 @@ export interface Target {
   readonly token: string | undefined;
 }
 
-const root: Target = { path: [], query: [], token: undefined };
+const root: Target = { db: 0, path: [], query: [], token: undefined };
 
 /** Throws HttpError if the URL is malformed. */
 export function targetOf(url: string): Target {
   if (url === "/") return root;
-  const [, path, search = ""] = /^\/([^?]*)(?:\?(.*))?$/s.exec(url) ?? [];
+  const [, db = 0, path, search = ""] =
+    /^\/(?:(\d{1,9})(?:\/|(?=\?)|$))?([^?]*)(?:\?(.*))?$/s.exec(url) ?? [];
   if (path === undefined)
     throw new HttpError(400, "ERR the request target must be a path that begins with /");
   const query: string[] = [];
@@ -28,7 +31,7 @@ export function targetOf(url: string): Target {
       for (const word of rest.length === 0 ? [name!] : [name!, value])
         query.push(decode(word.replaceAll("+", " ")));
   }
-  return { path: path === "" ? [] : path.split("/").map(decode), query, token };
+  return { db: Number(db), path: path === "" ? [] : path.split("/").map(decode), query, token };
 }
 
 /** Unlike `decodeURIComponent`, it accepts bytes that are not UTF-8. */

@@ -188,11 +188,14 @@ export class MemoryBudget implements Budget {
     );
   }
 
+  get hasReachedEtcdQuota(): boolean {
+    const { etcdQuotaBytes } = this.#settings;
+    return etcdQuotaBytes > 0 && this.etcdSize.usedBytes >= etcdQuotaBytes;
+  }
+
   /** Whether the database that is reserved for etcd clients has reached `etcd-quota`, or fills the container even after `reclaim`. */
   refusesEtcdPuts(): boolean {
-    const { etcdQuotaBytes, hasDefaultLimit } = this.#settings;
-    if (etcdQuotaBytes > 0 && this.etcdSize.usedBytes >= etcdQuotaBytes) return true;
-    return hasDefaultLimit && this.reclaim().isContainerFull;
+    return this.hasReachedEtcdQuota || (this.isContainerDefault && this.reclaim().isContainerFull);
   }
 
   /**

@@ -1,3 +1,4 @@
+import { limits } from "../../base/limits.ts";
 import { type DatabaseRoom, overDatabaseLimit } from "../../engine/state/scripts/database-growth.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
@@ -6,7 +7,7 @@ import { assessDatabase, type Fill } from "./assess.ts";
 import type { Budget } from "./budget.ts";
 import { InheritedExcess } from "./inherited-excess.ts";
 import { type LimitParts, MemoryLimit } from "./limit.ts";
-import { databaseMarginBytes, marginBytesMin } from "./margins.ts";
+import { databaseMarginBytes } from "./margins.ts";
 
 /** Enforces the limit that `maxmemory-databases` gives one database. Unlike maxmemory, it also bounds a single write. */
 export class DatabaseLimit extends MemoryLimit {
@@ -54,7 +55,7 @@ export class DatabaseLimit extends MemoryLimit {
   /** Whether the arguments of a command alone would take the database beyond its margin. */
   #isTooLarge(command: Command, args: Arguments): boolean {
     const requestBytes = args.to - args.from;
-    if (requestBytes <= marginBytesMin || !command.denyOom) return false;
+    if (requestBytes <= limits.marginBytesMin || !command.denyOom) return false;
     const { db, usedBytes, hardBytes, evictableBytes } = this.measureRoom();
     const freedBytes = Math.max(evictableBytes, this.#replica.store.bytesOfTargets(db, command, args));
     return usedBytes - freedBytes + requestBytes > hardBytes;

@@ -8,8 +8,6 @@ const inheritedShare = 1 / 32;
 const drainShareMax = 0.5;
 /** Lets the scripts in flight store a few large values even in a small cache. */
 const cacheScriptBytesMin = 32 * 2 ** 20;
-/** Lets the jobs and scripts of a small store or database allocate a few pages. */
-export const marginBytesMin: number = 512 * 1024;
 /**
  * The fraction by which a reserved etcd database may exceed the default maxmemory, so that etcd clients can
  * still write when Redis clients have reached it.
@@ -26,13 +24,13 @@ export function drainMarginBytes(maxmemoryBytes: number, inheritedBytes: number)
 
 /** Returns the bytes by which scripts, transactions and copies may exceed the limit of a database. See `InheritedExcess`. */
 export function databaseMarginBytes(limitBytes: number, inheritedBytes: number): number {
-  const bytes = Math.max(limitBytes * drainShare, marginBytesMin);
+  const bytes = Math.max(limitBytes * drainShare, limits.marginBytesMin);
   return Math.max(bytes, inheritedBytes + (bytes * inheritedShare) / drainShare);
 }
 
 /** Returns the bytes that the transactions which finish jobs may add to a full store. The rest of the drain margin remains for deliveries and retries. */
 export function jobMarginBytes(maxmemoryBytes: number): number {
-  return Math.max((maxmemoryBytes * drainShare) / 4, marginBytesMin);
+  return Math.max((maxmemoryBytes * drainShare) / 4, limits.marginBytesMin);
 }
 
 /** Returns the bytes by which scripts may exceed maxmemory with eviction. */

@@ -1,7 +1,7 @@
 import { u48Max } from "../../../base/numbers.ts";
+import { undoLaterPops } from "../../executor/blocked/holding.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
-import { undoLaterPops } from "../../executor/holding.ts";
 import { keyRefusal } from "../../executor/slot-check.ts";
 import { databaseOf, nowhere } from "../../state/returns/place.ts";
 import type { Destination } from "../../state/returns/source-records.ts";

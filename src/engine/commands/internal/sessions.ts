@@ -6,9 +6,9 @@ import { mayBeNumbered, sessionPrefixLength } from "../../../protocol/commands/f
 import { commandOf } from "../../../protocol/commands/table.ts";
 import { KeptReplyWriter, writeKept } from "../../../protocol/kept-reply.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
+import { takeOver } from "../../executor/blocked/holding.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
-import { takeOver } from "../../executor/holding.ts";
 import { exceedsSessionSlots, slotsMoving } from "../../executor/slot-check.ts";
 import { keepReply } from "../../state/sessions/keep-reply.ts";
 import type { Session } from "../../state/sessions/session.ts";

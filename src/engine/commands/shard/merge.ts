@@ -1,6 +1,6 @@
 import { limits } from "../../../base/limits.ts";
+import { undoHeld } from "../../executor/blocked/holding.ts";
 import type { Execution } from "../../executor/execution.ts";
-import { undoHeld } from "../../executor/holding.ts";
 import { importBatch } from "../../snapshot/merge/import.ts";
 import { isChanging, joinEndedSessions } from "../../state/shard/ownership.ts";
 import type { State } from "../../state/state.ts";

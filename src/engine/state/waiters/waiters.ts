@@ -89,7 +89,7 @@ interface HeldResult {
  * system tables. Members may differ in where that boundary is, so no result depends on it.
  *
  * `begin` registers a blocked command. A write such as LPUSH calls `changed` to mark its key as ready, and
- * executor/serving.ts then retries that key's waiters.
+ * executor/blocked/serving.ts then retries that key's waiters.
  */
 export class Waiters {
   count = 0;

@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
 import { eachAddress, isLoopback, type ListenAddress } from "../../../base/address.ts";
-import { introducedIn } from "../../../engine/version.ts";
+import { introducedIn, rulesAt } from "../../../engine/version.ts";
 import { bindAddressesOf, bindCovers } from "../../../settings/bind-addresses.ts";
 import type { SettingChanges } from "../../../settings/settings.ts";
 import {
@@ -81,7 +81,7 @@ export function rejectionOf(
     return `The operating system is not able to handle the specified number of clients, try with ${current.maxclientsMax}`;
   // `appendonly` has no effect: a node with a data directory always keeps a log, and accepts yes and no.
   if (appendonly === "yes" && replica.persistence === undefined) return "only no is possible here";
-  if (changes.maxmemoryDatabases?.length && replica.store.version < introducedIn.databaseLimits)
+  if (changes.maxmemoryDatabases?.length && !rulesAt(replica.store.version).databaseLimits)
     return `it needs engine version ${introducedIn.databaseLimits}: upgrade all members, and remove engine-version-max`;
   if (loglevel !== current.loglevel && parts.logger.setLevel === undefined)
     return "the program that embeds this node controls its logger";

@@ -6,12 +6,12 @@ import {
   keyOf,
   type QueuedWaiter,
   type Waiter,
-} from "../state/waiters/waiter.ts";
-import type { Shares } from "../state/waiters/waiter-state.ts";
-import type { ReadyKey } from "../state/waiters/waiters.ts";
-import { kindOf, kinds } from "../storage/trees/head.ts";
-import type { Attempt } from "./engine-command.ts";
-import type { Executor } from "./executor.ts";
+} from "../../state/waiters/waiter.ts";
+import type { Shares } from "../../state/waiters/waiter-state.ts";
+import type { ReadyKey } from "../../state/waiters/waiters.ts";
+import { kindOf, kinds } from "../../storage/trees/head.ts";
+import type { Attempt } from "../engine-command.ts";
+import type { Executor } from "../executor.ts";
 import { mayHold, serveAndHold } from "./holding.ts";
 import { beginReplies, mayReply, serveAndReply } from "./replying.ts";
 import { serveFirstReservation } from "./reservations.ts";

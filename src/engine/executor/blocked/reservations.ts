@@ -1,7 +1,7 @@
-import { assert } from "../../base/assert.ts";
-import { type AwaitedKey, keyOf, offered, type Waiter } from "../state/waiters/waiter.ts";
-import { createdOf } from "../storage/memory/record.ts";
-import type { Executor } from "./executor.ts";
+import { assert } from "../../../base/assert.ts";
+import { type AwaitedKey, keyOf, offered, type Waiter } from "../../state/waiters/waiter.ts";
+import { createdOf } from "../../storage/memory/record.ts";
+import type { Executor } from "../executor.ts";
 import { mayHold, serveAndHold } from "./holding.ts";
 import { mayReply, serveAndReply } from "./replying.ts";
 

@@ -1,9 +1,9 @@
-import type { State } from "../state/state.ts";
-import { replyToWaiter } from "../state/waiters/replies.ts";
-import type { QueuedWaiter } from "../state/waiters/waiter.ts";
-import type { Shares } from "../state/waiters/waiter-state.ts";
-import type { Attempt } from "./engine-command.ts";
-import type { Executor } from "./executor.ts";
+import type { State } from "../../state/state.ts";
+import { replyToWaiter } from "../../state/waiters/replies.ts";
+import type { QueuedWaiter } from "../../state/waiters/waiter.ts";
+import type { Shares } from "../../state/waiters/waiter-state.ts";
+import type { Attempt } from "../engine-command.ts";
+import type { Executor } from "../executor.ts";
 
 /** The reply bytes that the current call of `serveWaiters` may still write. */
 let replyBytesLeft = 0;

@@ -1,14 +1,14 @@
-import { KeptReplyWriter } from "../../protocol/kept-reply.ts";
-import type { Place } from "../state/returns/place.ts";
-import type { State } from "../state/state.ts";
-import { endWaiter, isAbandoned } from "../state/waiters/replies.ts";
-import { isServed, placeAt, type QueuedWaiter, type Waiter } from "../state/waiters/waiter.ts";
-import { confirmed, type Served, type Shares } from "../state/waiters/waiter-state.ts";
-import { deadlineOf } from "../storage/memory/record.ts";
-import { kinds } from "../storage/trees/head.ts";
-import type { Attempt } from "./engine-command.ts";
-import type { Execution } from "./execution.ts";
-import type { Executor } from "./executor.ts";
+import { KeptReplyWriter } from "../../../protocol/kept-reply.ts";
+import type { Place } from "../../state/returns/place.ts";
+import type { State } from "../../state/state.ts";
+import { endWaiter, isAbandoned } from "../../state/waiters/replies.ts";
+import { isServed, placeAt, type QueuedWaiter, type Waiter } from "../../state/waiters/waiter.ts";
+import { confirmed, type Served, type Shares } from "../../state/waiters/waiter-state.ts";
+import { deadlineOf } from "../../storage/memory/record.ts";
+import { kinds } from "../../storage/trees/head.ts";
+import type { Attempt } from "../engine-command.ts";
+import type { Execution } from "../execution.ts";
+import type { Executor } from "../executor.ts";
 
 /** The part of `listingBytesMax` that held replies may take. One write can unblock any number of readers of its data. */
 const heldShare = 1 / 4;
