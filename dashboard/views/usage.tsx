@@ -56,17 +56,14 @@ const usersShown = 10;
 
 /** Shows the users whose commands have taken the most time on all members. */
 export function Users({ members }: UsageProps) {
-  const reports = members.flatMap(({ overview }) => overview?.userUsage ?? []);
-  const users = Array.from(
-    Map.groupBy(reports, ({ name }) => name),
-    ([name, all]) => ({
-      name,
-      commands: sum(all.map(({ commands }) => commands)),
-      cpuMs: sum(all.map(({ cpuMs }) => cpuMs)),
-    }),
-  );
+  const sums = new Map<string, { name: string; commands: number; cpuMs: number }>();
+  for (const { name, commands, cpuMs } of members.flatMap(({ overview }) => overview?.userUsage ?? [])) {
+    const before = sums.get(name) ?? { commands: 0, cpuMs: 0 };
+    sums.set(name, { name, commands: before.commands + commands, cpuMs: before.cpuMs + cpuMs });
+  }
+  const users = [...sums.values()];
   if (users.length === 0) return null;
-  const totalMs = sum(users.map(({ cpuMs }) => cpuMs));
+  const totalMs = users.reduce((total, { cpuMs }) => total + cpuMs, 0);
   return (
     <section class="panel">
       <h2>{titleOf("Users")}</h2>
@@ -105,8 +102,4 @@ function Gaps({ members }: UsageProps) {
 
 function titleOf(name: string): string {
   return cluster.isSharded ? `${name} of shard ${cluster.sharding!.own}` : name;
-}
-
-function sum(values: readonly number[]): number {
-  return values.reduce((total, value) => total + value, 0);
 }
