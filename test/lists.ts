@@ -60,6 +60,7 @@ export const slowLists: Readonly<Record<string, readonly string[]>> = {
     "test/cluster/default-maxmemory.",
     "test/client/full-store.",
     "test/etcd/client-memory.",
+    "test/server/database-limits.",
     "test/server/memory-counters.",
     // Job queues and migration
     "test/client/recovery.",

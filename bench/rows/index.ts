@@ -41,6 +41,7 @@ import { rest } from "./rest.ts";
 import { sameGuarantee } from "./same-guarantee.ts";
 import { search } from "./search.ts";
 import { forwarded, shardMerge, shards } from "./shards.ts";
+import { sharedCache } from "./shared-cache.ts";
 import { starved } from "./starved.ts";
 import { transfer } from "./transfer.ts";
 
@@ -65,6 +66,7 @@ export const rows: readonly Row[] = [
   memoryPerKey,
   memoryPerElement,
   cache,
+  sharedCache,
   durable,
   recovery,
   pause,

@@ -8,12 +8,17 @@ import { counting, fullStore, interruptions, store, transaction } from "./full-s
 import { type Fault, failWith, VirtualJobs } from "./virtual-jobs.ts";
 
 /** Workers in a store that is full or unavailable. */
-for (const policy of ["noeviction", "volatile-lru"])
+for (const limit of [
+  "maxmemory 1 maxmemory-policy noeviction",
+  "maxmemory 1 maxmemory-policy volatile-lru",
+  "maxmemory-databases 0,1,noeviction",
+  "maxmemory-databases 0,1,volatile-lru",
+])
   for (const [name, writes] of Object.entries(counting))
-    test(`a new group drains a full store with ${policy} and a ${name} in done`, async () => {
+    test(`a new group drains a full store with ${limit} and a ${name} in done`, async () => {
       await using run = await VirtualJobs.start("good", "bad");
       await run.jobs.add("delayed", { delay: 300 });
-      await run.call(`CONFIG SET maxmemory 1 maxmemory-policy ${policy}`);
+      await run.call(`CONFIG SET ${limit}`);
       await run.pass(100);
       await assert.rejects(run.jobs.add("more"), { code: "OOM" });
       run.startWorker((job) => (job.payload === "bad" ? Promise.reject("no") : job.done(writes)), {

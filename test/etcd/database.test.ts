@@ -52,6 +52,39 @@ test("the default maxmemory of a container also limits the reserved database", a
   assert.ok(problemsOf(front).includes("the etcd database is full"));
 });
 
+test("in a container, the reserved database takes its room from a cache", async () => {
+  await using front = await Front.start({
+    ...{ etcdDatabase: 15, containerBytes: 2 ** 28, allowsDefaultMaxmemory: true },
+    maxmemoryDatabases: [{ db: 0, limitBytes: 0, policy: "allkeys-lru" }],
+  });
+  front.redis.server.stats.emptyProcessBytes = 2 ** 30;
+  await using etcd = await GrpcClient.connect(front.port);
+  using redis = await RawClient.connect(front.redis.port);
+  assert.deepEqual(await flood(redis, 600, (i) => ["SET", `page${i}`, "x".repeat(100_000)]), []);
+  const value = Buffer.alloc(1_000_000);
+  await Promise.all([
+    redis.call("SETRANGE", "large", 20_000_000, "x"),
+    ...Array.from({ length: 20 }, (_, i) => put(etcd, `key${i}`, { value })),
+  ]);
+  assert.equal((await list(etcd)).length, 20);
+});
+
+for (const db of [0, 15])
+  test(`a limit on database ${db} applies to etcd clients, and evicts none of their keys`, async () => {
+    const maxmemoryDatabases = [{ db, limitBytes: 1_000_000, policy: "allkeys-lru" }];
+    await using front = await Front.start({ etcdDatabase: db, maxmemoryDatabases });
+    await using etcd = await GrpcClient.connect(front.port);
+    let count = 0;
+    await assert.rejects(async () => {
+      for (; count < 100; count++) await put(etcd, `key${count}`, { value: Buffer.alloc(100_000) });
+    }, noSpace);
+    assert.ok(count >= 8 && count <= 11, `${count} keys fit`);
+    assert.deepEqual([(await list(etcd)).length, await countAlarms(etcd)], [count, 1]);
+    await etcd.call("KV/DeleteRange", ["DeleteRangeRequest", everything], "DeleteRangeResponse");
+    await put(etcd, "again");
+    assert.equal(await countAlarms(etcd), 0);
+  });
+
 test("CONFIG SET changes the database while etcd clients have no keys", async () => {
   await using front = await Front.start({ etcdDatabase: 15 });
   await using etcd = await GrpcClient.connect(front.port);
