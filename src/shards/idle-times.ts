@@ -119,7 +119,7 @@ export class IdleTimes {
   /** Returns the keys of a database, unless it does not exist or has an LFU policy, which keeps no access times. */
   #timedKeyspace(db: number): Keyspace | undefined {
     const { eviction } = this.#parts.server.replica.store;
-    return eviction.accesses.kindOf(db) === "lfu" ? undefined : eviction.keyspaceOf(db);
+    return eviction.accesses.kinds[db] === "lfu" ? undefined : eviction.keyspaceOf(db);
   }
 
   /** Replaces a missing report. None is needed under an LRU policy, where members announce their reads. */
@@ -129,7 +129,7 @@ export class IdleTimes {
     if (timeMs === undefined) return {};
     const { accesses } = store.eviction;
     const downMs = server.clock.monotonicMs() - (network.lastUpMsOf(id) ?? server.stats.startedMs);
-    return { readTimes: keys.map(([db]) => (accesses.kindOf(db) === "lru" ? null : timeMs - downMs)) };
+    return { readTimes: keys.map(([db]) => (accesses.kinds[db] === "lru" ? null : timeMs - downMs)) };
   }
 
   /** Returns when this member last read each key, and when it restarted and lost all earlier reads, in cluster time. */

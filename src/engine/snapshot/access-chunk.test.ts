@@ -50,7 +50,7 @@ test("a server ignores statistics that its policy does not use, and allocates no
     copy.eviction.setPolicy(policy);
     copy.beginLoading(engine.revision, engine.now, [], engine.version);
     for (const chunk of chunks) loadChunk(copy, chunk);
-    return [copy.accesses.kindOf(0), copy.residentBytes, coldnessOf(copy, engine.now)];
+    return [copy.accesses.kinds[0], copy.residentBytes, coldnessOf(copy, engine.now)];
   };
   const all = chunksOf(engine);
   const others = all.filter((chunk) => chunk[0] !== accessKind);
@@ -95,7 +95,7 @@ test("a chunk has up to 4,096 keys, and none follows a change of the policy", ()
 test("a background image has no statistics, since they differ between members", () => {
   const { engine } = cacheWith("allkeys-lru");
   assert.equal(
-    loadedCopy(engine, new SnapshotImage(engine, { isBackground: true })).accesses.kindOf(0),
+    loadedCopy(engine, new SnapshotImage(engine, { isBackground: true })).accesses.kinds[0],
     undefined,
   );
 });

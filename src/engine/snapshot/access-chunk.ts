@@ -30,11 +30,11 @@ const keysPerChunk = 4_096;
 export function* accessChunks(accesses: Accesses, keyspaces: readonly Keyspace[]): Generator<Chunk> {
   const { epochMs } = accesses;
   if (!Number.isFinite(epochMs)) return;
-  const kinds = keyspaces.map((_, db) => accesses.kindOf(db));
+  const kinds = keyspaces.map((_, db) => accesses.kinds[db]);
   for (const [db, keyspace] of keyspaces.entries()) {
     const kind = kinds[db];
     if (kind === undefined) continue;
-    for (let from = 0; from >= 0 && keyspace.records > 0 && accesses.kindOf(keyspace.db) === kind;) {
+    for (let from = 0; from >= 0 && keyspace.records > 0 && accesses.kinds[keyspace.db] === kind;) {
       const count = Math.min(keyspace.records, keysPerChunk);
       const chunk = Buffer.alloc(headerBytes + count * itemBytes);
       const view = viewOf(chunk);

@@ -148,7 +148,7 @@ export class Databases {
 
   #assign(keyspace: Keyspace, db: number): void {
     const { accesses } = this.#shared;
-    if (accesses.kindOf(db) !== accesses.kindOf(keyspace.db)) keyspace.uses.forgetUses();
+    if (accesses.kinds[db] !== accesses.kinds[keyspace.db]) keyspace.uses.forgetUses();
     this.keyspaces[db] = keyspace;
     keyspace.db = db;
     endsAt(this.#shared.context, keyspace.earliestDeadline);

@@ -2,6 +2,7 @@ import type { Engine } from "../../engine/engine.ts";
 import { isMeasuredInDatabases } from "../../engine/executor/database-limits.ts";
 import { forEachNested } from "../../engine/executor/nested-commands.ts";
 import { copiesData, deliveryOptionsOf } from "../../engine/executor/write-memory.ts";
+import { commands } from "../../protocol/commands/table.ts";
 import { encodeCall } from "../caller.ts";
 import type { Request } from "../contract.ts";
 import { noOrigin } from "../execute.ts";
@@ -65,12 +66,14 @@ export function limitDatabases(
 /** Returns the numbers for `DatabaseGrowth.set` if the engine has to enforce the limits of databases for a write. */
 export function databaseLimitsFor(
   { rules, growthLimit }: Engine,
-  { command, origin: { scriptMemory } }: Pick<Request, "command" | "origin">,
+  { command, origin }: Pick<Request, "command" | "origin">,
 ): number[] | undefined {
-  if (!scriptMemory?.limitsDatabases || !rules.databaseLimits) return undefined;
-  const isMeasured = isMeasuredInDatabases(command.numbered ?? command);
-  return isMeasured ? growthLimit.databases.encode(scriptMemory.databaseRooms!()) : undefined;
+  if (!isMeasuredById[(command.numbered ?? command).id] || !rules.databaseLimits) return undefined;
+  const rooms = origin.scriptMemory?.databaseRooms?.();
+  return rooms && growthLimit.databases.encode(rooms);
 }
+
+const isMeasuredById: readonly boolean[] = commands.map(isMeasuredInDatabases);
 
 function areEqual(logged: readonly number[] | undefined, numbers: readonly number[]): boolean {
   return logged?.length === numbers.length && numbers.every((number, i) => number === logged[i]);

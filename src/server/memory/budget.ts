@@ -116,7 +116,7 @@ export class MemoryBudget implements Budget {
     const { store } = this.#replica;
     const { history, etcdDatabase } = store;
     return {
-      baselineBytes: this.#baselineBytes,
+      baselineBytes: this.#baselineBytes(),
       storeBytes: store.residentBytes,
       looseBytes: store.eviction.looseBytes,
       historyBytes: history.bytes - (etcdDatabase === 0 ? 0 : history.bytesOf(etcdDatabase)),
@@ -165,14 +165,14 @@ export class MemoryBudget implements Budget {
     return databases;
   }
 
-  get #baselineBytes(): number {
+  #baselineBytes(): number {
     return Math.min(this.#stats.emptyProcessBytes, limits.programBytesMax);
   }
 
   /** The baseline and all data, whether or not they count toward maxmemory. Pooled memory is released on demand. */
   get processBytes(): number {
     const { residentBytes, eviction } = this.#replica.store;
-    return this.#baselineBytes + residentBytes - eviction.spareBytes;
+    return this.#baselineBytes() + residentBytes - eviction.spareBytes;
   }
 
   /** The bytes above a container's default maxmemory at which the level becomes `exhausted`. */
@@ -184,7 +184,7 @@ export class MemoryBudget implements Budget {
   get hasTooManyLeases(): boolean {
     return (
       this.#settings.maxmemoryBytes > 0 &&
-      this.#replica.store.leaseBytes >= unevictableBytesMax(this.#settings, this.#baselineBytes)
+      this.#replica.store.leaseBytes >= unevictableBytesMax(this.#settings, this.#baselineBytes())
     );
   }
 

@@ -94,7 +94,7 @@ export class Evictor {
     this.#ownDatabases = new Set(own);
     this.#agreedDatabases = new Set(own.filter((db) => leader.evicts?.(db)));
     this.#creditBytes = 0;
-    this.#backlogBytes = this.isOn ? Math.max(0, this.#overBytes) : 0;
+    this.#backlogBytes = this.isOn ? Math.max(0, this.#overBytes()) : 0;
     this.#parts.budget.updatePressure();
     // New writes must not overtake the held ones.
     this.isBehind = this.#held.size > 0;
@@ -113,7 +113,7 @@ export class Evictor {
   /** Whether eviction is enabled: there is a limit, and this member and the leader agree that it covers a database that evicts. */
   get isOn(): boolean {
     const { limitBytes, isContainerDefault } = this.#budget;
-    if (!this.#isOpen || limitBytes === 0 || this.#evictedDatabases.size === 0) return false;
+    if (!this.#isOpen || limitBytes === 0 || this.#evictedDatabases().size === 0) return false;
     return !isContainerDefault || this.wasWithinDefault;
   }
 
@@ -133,7 +133,7 @@ export class Evictor {
   get isFull(): boolean {
     const queue = this.#queue;
     const isStuck = (this.#isExhausted && queue.evictingBytes === 0) || queue.outcome === "refused";
-    return isStuck && this.#overBytes > 0;
+    return isStuck && this.#overBytes() > 0;
   }
 
   /**
@@ -145,7 +145,7 @@ export class Evictor {
     const bytes = requestBytes + recordOverheadBytes;
     const queue = this.#queue;
     if (!isBounded) this.#growthTicks = growthTicksMax;
-    if (bytes > this.#creditBytes || (!isBounded && this.#isFarOver)) {
+    if (bytes > this.#creditBytes || (!isBounded && this.#isFarOver())) {
       this.#evictForWrites();
       if (this.isFull) {
         this.#creditBytes = 0;
@@ -178,7 +178,12 @@ export class Evictor {
    * storing more than its request size, rather than at the next write or tick.
    */
   beforeReplies(): void {
-    if (this.#growthTicks === 0 || this.#isExhausted || this.#queue.evictingBytes > 0 || this.#overBytes <= 0)
+    if (
+      this.#growthTicks === 0 ||
+      this.#isExhausted ||
+      this.#queue.evictingBytes > 0 ||
+      this.#overBytes() <= 0
+    )
       return;
     this.#step(true);
     this.#isAfterGrowth = true;
@@ -194,7 +199,7 @@ export class Evictor {
    * log, a whole pipeline is executed before `beforeReplies` is called.
    */
   isBehindAfterGrowth(): boolean {
-    if (!this.isBehind && this.#growthTicks > 0 && this.isOn && this.#isFarOver) this.#step(true);
+    if (!this.isBehind && this.#growthTicks > 0 && this.isOn && this.#isFarOver()) this.#step(true);
     return this.isBehind;
   }
 
@@ -205,7 +210,7 @@ export class Evictor {
   evictsForBuild(isForQuery: boolean): boolean {
     const { availability, leads } = this.#replica;
     const canEvict = this.isOn && this.#queue.outcome === "applied" && availability.writeError === undefined;
-    if (!canEvict || !availability.hasLeader || this.#overBytes <= this.#windowBytes || this.isFull)
+    if (!canEvict || !availability.hasLeader || this.#overBytes() <= this.#windowBytes() || this.isFull)
       return false;
     this.#hasWaitingQuery ||= isForQuery;
     if (isForQuery || leads) this.#scheduleStep();
@@ -235,7 +240,7 @@ export class Evictor {
     const { status } = this.#replica;
     this.#members = Math.max(1, status?.configuration.members.length ?? 1);
     this.#creditBytes = 0;
-    this.#backlogBytes = Math.max(0, Math.min(this.#backlogBytes, this.#overBytes));
+    this.#backlogBytes = Math.max(0, Math.min(this.#backlogBytes, this.#overBytes()));
     this.#parts.budget.updatePressure();
     if (!this.#replica.availability.hasLeader) return;
     const queue = this.#queue;
@@ -265,7 +270,7 @@ export class Evictor {
    * The databases from which this member may evict keys. A leader decides alone once its policies are up to date. A new one
    * may still have settings to apply from its log, but a single-member cluster has applied them all before it serves.
    */
-  get #evictedDatabases(): ReadonlySet<number> {
+  #evictedDatabases(): ReadonlySet<number> {
     const [own, agreed] = [this.#ownDatabases, this.#agreedDatabases];
     if (own.size === agreed.size || !this.#replica.leads) return agreed;
     const isCurrent =
@@ -274,16 +279,16 @@ export class Evictor {
   }
 
   /** The bytes by which the data exceeds the limit. */
-  get #overBytes(): number {
+  #overBytes(): number {
     return this.#budget.assess().countedBytes - this.#budget.limitBytes;
   }
 
-  get #windowBytes(): number {
+  #windowBytes(): number {
     return (this.#budget.limitBytes * limits.cacheWritesShare) / Math.max(2, this.#members);
   }
 
-  get #isFarOver(): boolean {
-    return this.#overBytes > this.#backlogBytes + this.#windowBytes;
+  #isFarOver(): boolean {
+    return this.#overBytes() > this.#backlogBytes + this.#windowBytes();
   }
 
   /** Evicts enough for the writes in flight plus some headroom, and stores the headroom in `#creditBytes`. */
@@ -291,10 +296,13 @@ export class Evictor {
     this.#budget.reclaim("headroomBytes");
     this.#trimHistory();
     const { pendingWriteBytes, evictingBytes } = this.#queue;
-    const deficitBytes = this.#overBytes + Math.min(pendingWriteBytes, this.#windowBytes) - evictingBytes;
+    const deficitBytes = this.#overBytes() + Math.min(pendingWriteBytes, this.#windowBytes()) - evictingBytes;
     const freedBytes = deficitBytes > 0 ? this.#evict(deficitBytes) : 0;
     // While memory is over the limit, new writes may use half of the freed bytes.
-    this.#creditBytes = Math.min(Math.max(freedBytes - deficitBytes, freedBytes / 2), this.#windowBytes / 4);
+    this.#creditBytes = Math.min(
+      Math.max(freedBytes - deficitBytes, freedBytes / 2),
+      this.#windowBytes() / 4,
+    );
   }
 
   /**
@@ -317,8 +325,8 @@ export class Evictor {
     if (eviction.hasGarbage) eviction.tidy();
     if (eviction.hasGarbage) return 0;
     this.#parts.budget.updatePressure();
-    const wanted = Math.min(bytes + this.#windowBytes / 4, this.#windowBytes, stepBytesMax);
-    const databases = this.#evictedDatabases;
+    const wanted = Math.min(bytes + this.#windowBytes() / 4, this.#windowBytes(), stepBytesMax);
+    const databases = this.#evictedDatabases();
     const victims = eviction.choose(wanted, limits.evictedPerCommand, this.#queue.goingKeys, (db) =>
       databases.has(db),
     );
@@ -332,9 +340,9 @@ export class Evictor {
   /** Decides whether writes have to wait, counting a write of `nextBytes` that is about to be submitted. */
   #pace(nextBytes: number): void {
     const queue = this.#queue;
-    if (queue.unmarkedBytes > this.#windowBytes / 2) queue.report(Buffer.alloc(0));
-    const isEvicting = this.#isFarOver && (!this.#isExhausted || queue.isWaiting);
-    const isBehind = queue.isFull || queue.pendingWriteBytes + nextBytes > this.#windowBytes || isEvicting;
+    if (queue.unmarkedBytes > this.#windowBytes() / 2) queue.report(Buffer.alloc(0));
+    const isEvicting = this.#isFarOver() && (!this.#isExhausted || queue.isWaiting);
+    const isBehind = queue.isFull || queue.pendingWriteBytes + nextBytes > this.#windowBytes() || isEvicting;
     // While the log is failing, let writes proceed so that clients get its error.
     if (isBehind && queue.outcome === "applied") this.isBehind = true;
     else this.#release();
@@ -359,10 +367,10 @@ export class Evictor {
     // Followers leave a small excess to the leader; otherwise all members would evict keys for the same
     // excess.
     const isResponsible = leads || isAfterOwnWrite;
-    const deficitBytes = this.#overBytes - queue.evictingBytes - (isResponsible ? 0 : this.#windowBytes);
+    const deficitBytes = this.#overBytes() - queue.evictingBytes - (isResponsible ? 0 : this.#windowBytes());
     const shouldEvict = isResponsible || this.#held.size > 0 || this.#hasWaitingQuery;
     this.#hasWaitingQuery = false;
-    if (shouldEvict && deficitBytes > 0 && queue.evictingBytes < this.#windowBytes && !queue.isFull) {
+    if (shouldEvict && deficitBytes > 0 && queue.evictingBytes < this.#windowBytes() && !queue.isFull) {
       this.#trimHistory();
       // If all candidates are in flight, their replies schedule the next step.
       const isWaiting = this.#evict(deficitBytes) === 0 && queue.evictingBytes > 0;

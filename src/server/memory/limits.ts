@@ -16,6 +16,8 @@ export class MemoryLimits {
   readonly total: MemoryLimit;
   /** The limits of single databases. Each has its own evictor and reservations, so its clients delay no others. */
   databases: readonly DatabaseLimit[] = [];
+  /** Whether there is any limit. Without one, requests skip all checks. */
+  hasLimits = false;
   /** `reconfigure` must follow a change. */
   readonly leader: LeaderPolicy = { evicts: undefined, isCatchingUp: false, knownSinceMs: undefined };
   readonly #parts: LimitParts;
@@ -90,6 +92,7 @@ export class MemoryLimits {
     }
     this.databases = this.#byDatabase.filter((limit) => limit !== undefined);
     this.#all = [this.total, ...this.databases];
+    this.hasLimits = settings.maxmemoryBytes > 0 || this.databases.length > 0;
     // A limit that was removed releases its held clients.
     for (const limit of new Set([...this.#all, ...previous])) {
       limit.forget();
@@ -99,7 +102,7 @@ export class MemoryLimits {
 
   /** See `Evictor.endRequest`. */
   endRequest(isDelayed: boolean): void {
-    for (const limit of this.#all) limit.endRequest(isDelayed);
+    if (this.hasLimits) for (const limit of this.#all) limit.endRequest(isDelayed);
   }
 
   /** Called at the end of an event loop iteration, before its replies are sent. */

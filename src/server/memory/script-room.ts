@@ -28,24 +28,20 @@ export class ScriptRoom implements ScriptMemory {
     return this.#parts.budget.isContainerDefault;
   }
 
-  get limitsDatabases(): boolean {
-    return this.#parts.memory.databases.length > 0;
-  }
-
   allowance(): readonly [softBytes: number, hardBytes: number] {
     const { budget, memory } = this.#parts;
     const { limitBytes, isContainerDefault } = budget;
     if (limitBytes === 0) return [unlimited, unlimited];
     const freeBytes = memory.total.reservations.availableBytes();
     // A cache is always full, and evicts keys after the scripts have run.
-    if (this.#evicts) return [unlimited, Math.max(freeBytes, 0) + cacheScriptMarginBytes(limitBytes)];
+    if (this.#evicts()) return [unlimited, Math.max(freeBytes, 0) + cacheScriptMarginBytes(limitBytes)];
     const softBytes = Math.max(freeBytes, 0) + limitBytes * limits.pendingWritesShare;
     return [softBytes, isContainerDefault ? freeBytes + budget.drainMarginBytes : unlimited];
   }
 
   cacheRoomBytes(): number | undefined {
     const { budget, replica } = this.#parts;
-    if (!this.isLimited || !this.#evicts) return undefined;
+    if (!this.isLimited || !this.#evicts()) return undefined;
     const { revision } = replica.store;
     if (this.#cacheRoom?.revision === revision) return this.#cacheRoom.bytes;
     const { availableBytes, countedBytes, programBytes } = budget.assess();
@@ -57,8 +53,9 @@ export class ScriptRoom implements ScriptMemory {
     return bytes;
   }
 
-  databaseRooms(): DatabaseRoom[] {
+  databaseRooms(): DatabaseRoom[] | undefined {
     const { memory, replica } = this.#parts;
+    if (memory.databases.length === 0) return undefined;
     const { store } = replica;
     const rooms = memory.databases.map((limit) => limit.measureRoom());
     // SWAPDB can give the keys of any database to one with a limit.
@@ -73,7 +70,7 @@ export class ScriptRoom implements ScriptMemory {
     this.#cacheRoom = undefined;
   }
 
-  get #evicts(): boolean {
+  #evicts(): boolean {
     const { evictor } = this.#parts.memory.total;
     return evictor.isOn || evictor.awaitsLeader;
   }

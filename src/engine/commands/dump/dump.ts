@@ -333,7 +333,7 @@ function readDeadline(x: Execution): number | undefined {
 /** Records the type of the new value for notifications, and IDLETIME or FREQ for the eviction policy. */
 function recordRestore(x: Execution, { idleSeconds, frequency }: typeof options = options): void {
   const { accesses, changes } = x.state;
-  const hasAccess = accesses.kindOf(x.db) !== undefined && (idleSeconds >= 0 || frequency >= 0);
+  const hasAccess = accesses.kinds[x.db] !== undefined && (idleSeconds >= 0 || frequency >= 0);
   const handle = hasAccess || changes.hasListeners ? findKey(x, 1) : 0;
   if (handle === 0) return;
   changes.copied(x.keyspace, handle);

@@ -68,7 +68,7 @@ function freq(x: Execution): void {
   const { accesses } = x.state;
   const handle = inspectKey(x, 2);
   if (handle === 0) x.out.null();
-  else if (accesses.kindOf(x.db) !== "lfu" || x.state.isInTransaction) x.out.error(notTracked);
+  else if (accesses.kinds[x.db] !== "lfu" || x.state.isInTransaction) x.out.error(notTracked);
   else x.out.integer(accesses.frequency(x.keyspace, x.keyspace.hashOf(handle), x.now));
 }
 
@@ -83,7 +83,7 @@ const notTracked =
  */
 function idletime(x: Execution): void {
   const { accesses, writeTimes } = x.state;
-  const kind = accesses.kindOf(x.db);
+  const kind = accesses.kinds[x.db];
   const handle = inspectKey(x, 2);
   if (handle === 0) x.out.null();
   else if (x.state.isInTransaction && !x.out.isForClient) x.out.integer(0);

@@ -57,7 +57,7 @@ function touch(x: Execution): void {
   const { accesses } = x.state;
   const { isMuted } = accesses;
   accesses.isMuted = false;
-  countKeys(x, accesses.kindOf(x.db) === undefined ? readAndRecord : readKey);
+  countKeys(x, accesses.kinds[x.db] === undefined ? readAndRecord : readKey);
   accesses.isMuted = isMuted;
 }
 

@@ -80,7 +80,7 @@ export class KeyExporter {
 
   #writeAccess(handle: number): void {
     const { accesses, now } = this.#state;
-    const kind = accesses.kindOf(this.#keyspace.db);
+    const kind = accesses.kinds[this.#keyspace.db];
     if (kind === undefined) return;
     const hash = this.#keyspace.hashOf(handle);
     const isLfu = kind === "lfu";

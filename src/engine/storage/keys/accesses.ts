@@ -34,11 +34,13 @@ interface Keys {
  * memory per key. Cells are allocated only for TOUCH, or once OBJECT IDLETIME gets an approximate time.
  */
 export class Accesses {
+  /** What each database tracks. Change it with `track`. */
+  kinds: readonly TrackingKind[] = untracked;
   /** How slowly the counter of `lfu` grows: Redis' lfu-log-factor. */
   logFactor = 10;
   /** Idle minutes after which the LFU counter is decremented: Redis' lfu-decay-time. */
   decayMinutes = 1;
-  /** Whether `kindOf` follows a server's settings. In an offline tool it follows the snapshot, whose statistics are then preserved. */
+  /** Whether `kinds` follows a server's settings. In an offline tool it follows the snapshot, whose statistics are then preserved. */
   isConfigured = false;
 
   /**
@@ -53,7 +55,6 @@ export class Accesses {
   /** The time before which reads are unknown, because a member has restarted or the policy has changed. */
   knownSinceMs: number = Number.NEGATIVE_INFINITY;
 
-  #kinds: readonly TrackingKind[] = untracked;
   /** Allocated at the first read. It no longer changes once `#hasReadCells` is set. */
   #recent: RecentReads | undefined;
   #hasReadCells = false;
@@ -80,11 +81,7 @@ export class Accesses {
 
   /** Whether any database keeps statistics. */
   get isTracking(): boolean {
-    return this.#kinds !== untracked;
-  }
-
-  kindOf(db: number): TrackingKind {
-    return this.#kinds[db];
+    return this.kinds !== untracked;
   }
 
   /**
@@ -92,9 +89,9 @@ export class Accesses {
    * -Infinity if the policy is set before the data is loaded.
    */
   track(kinds: readonly TrackingKind[], databases: readonly Keys[], nowMs: number): void {
-    const before = this.#kinds;
+    const before = this.kinds;
     if (kinds.every((kind, db) => kind === before[db])) return;
-    this.#kinds = kinds.some((kind) => kind !== undefined) ? kinds : untracked;
+    this.kinds = kinds.some((kind) => kind !== undefined) ? kinds : untracked;
     const keepsEpoch = kinds.some((kind, db) => kind !== undefined && kind === before[db]);
     for (const { db, uses } of databases) if (!keepsEpoch || kinds[db] !== before[db]) uses.forgetUses();
     if (keepsEpoch) this.knownSinceMs = nowMs;
@@ -118,8 +115,8 @@ export class Accesses {
 
   /** Prepares for the cells of a database in a snapshot. Returns false if its policy needs another kind, or none. */
   adopt(db: number, kind: "lru" | "lfu", epochMs: number): boolean {
-    if (this.isConfigured && kind !== this.#kinds[db]) return false;
-    this.#kinds = this.#kinds.with(db, kind);
+    if (this.isConfigured && kind !== this.kinds[db]) return false;
+    this.kinds = this.kinds.with(db, kind);
     this.#beginEpoch(epochMs + backdateMs);
     return true;
   }
@@ -129,7 +126,7 @@ export class Accesses {
    * of the whole cluster and the age of a restored backup, which would otherwise reset all counters.
    */
   pauseDecay(nowMs: number): void {
-    if (this.#kinds.includes("lfu") && Number.isFinite(nowMs))
+    if (this.kinds.includes("lfu") && Number.isFinite(nowMs))
       this.#pausedMs = Math.max(nowMs, this.#resumedMs);
   }
 
@@ -142,7 +139,7 @@ export class Accesses {
 
   /** Records that a command has looked up the key with this hash, under any policy. */
   read(keys: Keys, hash: number, nowMs: number): void {
-    if (this.#kinds[keys.db] !== undefined) this.used(keys, hash, nowMs);
+    if (this.kinds[keys.db] !== undefined) this.used(keys, hash, nowMs);
     else if (!this.isMuted) {
       if (nowMs > this.#readMs) {
         this.#readMs = nowMs;
@@ -169,7 +166,7 @@ export class Accesses {
   mergeRead(keys: Keys, hash: number, readMs: number, nowMs: number): void {
     if (readMs <= this.lastReadMs(keys, hash, nowMs)) return;
     const cell = this.#step(Math.min(readMs, nowMs)) | 0;
-    if (this.#kinds[keys.db] === "lru" || this.#hasReadCells) keys.uses.setUse(hash, cell);
+    if (this.kinds[keys.db] === "lru" || this.#hasReadCells) keys.uses.setUse(hash, cell);
     else this.#recentReads().merge(hash ^ keys.salt, cell);
   }
 
@@ -188,7 +185,7 @@ export class Accesses {
   /** Records that the key with this hash was read or written. */
   used(keys: Keys, hash: number, nowMs: number): void {
     if (this.isMuted) return;
-    const kind = this.#kinds[keys.db];
+    const kind = this.kinds[keys.db];
     const before = this.#cellOf(keys, hash);
     const counter = kind === "lfu" ? this.#incremented(before, nowMs) : 0;
     const cell = this.#cell(keys.db, counter, nowMs);
@@ -204,7 +201,7 @@ export class Accesses {
 
   /** Sets the idle time or frequency of a key that was restored or moved here. Either is -1 if unknown. */
   brought({ db, uses }: Keys, hash: number, idleMs: number, frequency: number, nowMs: number): void {
-    const kind = this.#kinds[db];
+    const kind = this.kinds[db];
     if (kind === "lru" && idleMs >= 0)
       uses.setUse(hash, Math.max(1, this.#step(nowMs) - Math.ceil(idleMs / stepMs)));
     if (kind === "lfu" && frequency >= 0) uses.setUse(hash, this.#cell(db, frequency, nowMs));
@@ -216,7 +213,7 @@ export class Accesses {
       const hash = viewOf(news).getInt32(at, true);
       const keys = databases[news[at + 4]!];
       if (keys === undefined || hash < 0) continue;
-      const isLfu = this.#kinds[keys.db] === "lfu";
+      const isLfu = this.kinds[keys.db] === "lfu";
       const counter = isLfu ? Math.max(news[at + 5]!, this.frequency(keys, hash, nowMs)) : 0;
       keys.uses.setUse(hash, this.#cell(keys.db, counter, nowMs));
     }
@@ -236,7 +233,7 @@ export class Accesses {
   /** The eviction priority of a key: the higher, the longer it has been idle or the less it is used. */
   coldness(keys: Keys, hash: number, nowMs: number): number {
     const cell = this.#cellOf(keys, hash);
-    if (this.#kinds[keys.db] === "lfu") return 255 - this.#decayed(cell, nowMs);
+    if (this.kinds[keys.db] === "lfu") return 255 - this.#decayed(cell, nowMs);
     return ((this.#step(nowMs) - cell + aheadStepsMax) >>> 0) - aheadStepsMax;
   }
 
@@ -257,7 +254,7 @@ export class Accesses {
 
   /** Encodes the cell value for an access at `nowMs`. */
   #cell(db: number, counter: number, nowMs: number): number {
-    if (this.#kinds[db] !== "lfu") return this.#step(nowMs);
+    if (this.kinds[db] !== "lfu") return this.#step(nowMs);
     return ((counter << 24) | (this.#minute(nowMs) & minuteMask)) >>> 0;
   }
 

@@ -548,11 +548,12 @@ export class Keyspace {
 
   /** Whether a transaction, a snapshot, a zero-copy reply or eviction must see each write. */
   #isObserved(): boolean {
-    return this.context.isUndoable || this.#hasSavers() || this.arena.hasLent || this.#isTracked();
-  }
-
-  #isTracked(): boolean {
-    return this.#accesses.kindOf(this.db) !== undefined;
+    return (
+      this.context.isUndoable ||
+      this.#hasSavers() ||
+      this.arena.hasLent ||
+      this.#accesses.kinds[this.db] !== undefined
+    );
   }
 
   /**
@@ -640,7 +641,7 @@ export class Keyspace {
     if (this.context.isUndoable) this.#undoLog.added(hash);
     this.store.link(hash, handle, deadline);
     if (this.candidates !== undefined) this.candidates.add(hash);
-    if (this.#isTracked()) this.#accesses.created(this, hash, this.context.now);
+    if (this.#accesses.kinds[this.db] !== undefined) this.#accesses.created(this, hash, this.context.now);
   }
 
   /** Returns `handle` if its key is live. Otherwise removes the record, if there is one, and returns 0. */
@@ -651,7 +652,7 @@ export class Keyspace {
   }
 
   #countWrite(hash: number): void {
-    if (this.#isTracked()) this.#accesses.used(this, hash, this.context.now);
+    if (this.#accesses.kinds[this.db] !== undefined) this.#accesses.used(this, hash, this.context.now);
   }
 
   /** Removes the elements of a collection that a string is about to overwrite. */
