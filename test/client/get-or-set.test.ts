@@ -197,19 +197,28 @@ test("a value that is set during the load is kept and returned", async () => {
   assert.deepEqual([await run.call("GET k"), await run.call("DBSIZE")], ["new", 1]);
 });
 
-for (const [loss, command] of [
-  ["overdue", "PEXPIRE k:kvorum-load{k} 60000"],
-  ["evicted", "DEL k:kvorum-load{k}"],
-])
-  test(`a loader whose claim was ${loss} stores nothing after a newer value has been deleted`, async () => {
+test("a loader whose claim was evicted stores its value", async () => {
+  await using run = await Run.start();
+  await run.call("CONFIG SET maxmemory-databases 0,1mb,volatile-ttl");
+  const call = run.client().getOrSet("k", run.loader(500, "v"), { ttl: 3_600_000 });
+  await run.sleep(10);
+  for (let i = 0; i < 400; i++) await run.call(`SET other${i} ${"x".repeat(4_000)} EX 1800`);
+  assert.deepEqual(await run.call("KEYS k*"), []);
+  assert.deepEqual([await call, await run.call("GET k")], ["v", "v"]);
+});
+
+for (const [state, newerMs, lateResult] of [
+  ["has finished", 50, "new"],
+  ["is running", 900, "old"],
+] as const)
+  test(`a loader whose claim was evicted stores nothing if a newer load ${state}`, async () => {
     await using run = await Run.start();
     const late = run.client().getOrSet("k", run.loader(500, "old"));
     await run.sleep(10);
-    assert.equal(await run.call(command!), 1);
-    assert.equal(await run.client().getOrSet("k", () => "new"), "new");
-    await run.call("DEL k");
-    assert.equal(await late, "old");
-    assert.equal(await run.call("DBSIZE"), 0);
+    assert.equal(await run.call("DEL k:kvorum-load{k}"), 1);
+    const newer = run.client().getOrSet("k", run.loader(newerMs, "new"));
+    assert.deepEqual([await late, await newer, await run.call("GET k")], [lateResult, "new", "new"]);
+    assert.equal(await run.call("DBSIZE"), 1);
   });
 
 test("a loader that was taken over still stores its value if it finishes first", async () => {

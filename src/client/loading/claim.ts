@@ -11,7 +11,7 @@ import type { Coordinator } from "../coordination/keys.ts";
  *
  * Its text is "GENERATION HOLDER". A client that takes over an overdue claim keeps the generation, and any loader of
  * the current generation may store its value. Otherwise loaders that block their event loop would keep displacing each
- * other. A release ends the generation, so a late loader stores nothing even if the newer value has been deleted.
+ * other. A loader may also store its value if there is no claim, because a full cache often evicts claims first.
  */
 export class LoadClaim {
   readonly key: Key;
@@ -32,9 +32,9 @@ export class LoadClaim {
     return ttl !== null && ttl <= limits.loadClaimOverdueMs && this.#write({ ifValue: current });
   }
 
-  /** Whether the claim with this text has the generation that `take` has last seen or created. */
-  hasGeneration(text: string | undefined): text is string {
-    return text?.startsWith(`${this.#generation} `) === true;
+  /** Whether the claim with this text has another generation than the one that `take` has last seen or created. */
+  isSupersededBy(text: string | undefined): boolean {
+    return text !== undefined && !text.startsWith(`${this.#generation} `);
   }
 
   /** Renews the claim until `signal` aborts, unless it has another holder. Keeps the process alive, and never rejects. */

@@ -103,10 +103,10 @@ export class Load {
     return bytesOf(value);
   }
 
-  /** Stores the value unless the generation has ended. Resolves with the key's value if it has one already. */
+  /** Stores the value unless a newer load is running. Resolves with the key's value if it has one already. */
   async #store(value: Buffer, { ttl, w }: GetOrSetOptions): Promise<Buffer> {
     const { value: newer, claim } = await this.#read();
-    if (!this.#claim.hasGeneration(claim)) return newer ?? value;
+    if (this.#claim.isSupersededBy(claim)) return newer ?? value;
     const words = ["SET", this.#key, value, "NX", "GET", ...(ttl === undefined ? [] : ["PX", ttl])];
     const command = { kind: "write", words, bulkForm: "bytes", convert: commands.bulk<Buffer> } as const;
     const existing = newer ?? (await this.#parts.client.run(command, w === undefined ? undefined : { w }));
