@@ -29,7 +29,7 @@ export interface Reader {
 export class Tracker {
   readonly #client: TrackedClient;
   readonly #clientOf: (id: number) => TrackedClient | undefined;
-  readonly reader: Reader = { tracker: undefined };
+  reader: Reader = { tracker: undefined };
   isOn = false;
   /** REDIRECT: ID of the client that receives the invalidations instead; 0 for no redirection. */
   redirect = 0;
@@ -86,6 +86,16 @@ export class Tracker {
     return this.#client.seesDatabase(db);
   }
 
+  seesAnyOf(dbs: ReadonlySet<number>): boolean {
+    return dbs.values().some((db) => this.seesDatabase(db));
+  }
+
+  /** Stops tracking all keys in constant time. Their entries stay in the table, like those of a closed connection. */
+  forgetKeys(): void {
+    this.reader.tracker = undefined;
+    this.reader = { tracker: this };
+  }
+
   sendInvalidation(invalidation: Invalidation): void {
     const target = this.redirect === 0 ? this.#client : this.#clientOf(this.redirect);
     if (target === undefined) {
@@ -120,11 +130,11 @@ export class Tracker {
   }
 
   /** Called when all shards have reported a flush or, if `isComplete` is false, the wait for some has timed out. */
-  reportFlush(isComplete: boolean, everything: Invalidation): void {
+  reportFlush(isComplete: boolean, dbs: ReadonlySet<number>, everything: Invalidation): void {
     this.#flushReports++;
     const isRedundant = isComplete && (this.#ownFlushes > 0 || this.#skipsFlushReport);
     this.#skipsFlushReport = false;
-    if (this.awaitsAllFlushes && !isRedundant) this.sendInvalidation(everything);
+    if (this.awaitsAllFlushes && !isRedundant && this.seesAnyOf(dbs)) this.sendInvalidation(everything);
   }
 
   /**

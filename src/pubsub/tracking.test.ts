@@ -35,7 +35,12 @@ function start(trackedBytesMax: number = 1 << 20, otherShards: number = 0) {
   const sent: string[] = [];
   const clients: TrackedClient[] = [];
   const [writer, decoder] = [Object.assign(new ReplyWriter(), { protocol: 3 }), new ReplyDecoder("text")];
-  const connect = (name: string, options: Partial<Tracker> = {}, libraryName: string = "") => {
+  const connect = (
+    name: string,
+    options: Partial<Tracker> = {},
+    libraryName: string = "",
+    onlyDb?: number,
+  ) => {
     const out = Object.assign(new ReplyWriter(), { protocol: 3 });
     const push = (message: PushMessage): void => {
       writer.pushMessage(message);
@@ -48,7 +53,7 @@ function start(trackedBytesMax: number = 1 << 20, otherShards: number = 0) {
       out,
       state,
       hasWaitingInput: false,
-      seesDatabase: () => true,
+      seesDatabase: (db: number) => onlyDb === undefined || db === onlyDb,
       push,
       pushInvalidation: push,
     };
@@ -270,4 +275,35 @@ test("only the keys of reads and the declared keys of scripts can be cached", ()
   for (const line of ["MGET a b", "SET c 1", "EVAL return 1 d e", "EVAL return 2 f", "PING"])
     addReadKeys(keys, ...parse(line));
   assert.deepEqual(keys, ["a", "b", "d"]);
+});
+
+test("a flush does not reach the clients that are confined to other databases", () => {
+  const { connect, expect } = start(1 << 20);
+  const [own, other] = [connect("own", {}, "", 0), connect("other", {}, "", 3)];
+  connect("broadcast", { isBroadcast: true }, "", 3);
+  own.write("SET a 1");
+  own.read("a");
+  other.read("a");
+  own.write("FLUSHDB");
+  expect("own: *");
+  own.write("FLUSHDB");
+  expect();
+  own.write("SET a 1");
+  expect();
+  own.write("COPY a a DB 3");
+  expect("other: a", "broadcast: a");
+  other.read("a");
+  own.write("FLUSHALL");
+  expect("own: *", "other: *", "broadcast: *");
+});
+
+test("a flush in another shard does not reach the clients that are confined to other databases", () => {
+  const { tracking, connect, expect, flushShard } = start(1 << 20, 1);
+  for (const db of [0, 3])
+    for (const isBroadcast of [false, true])
+      connect(`${isBroadcast ? "broadcast" : "reader"} ${db}`, { isBroadcast, spansShards: true }, "", db);
+  flushShard(1);
+  expect("reader 0: *");
+  tracking.invalidateAllSoon();
+  expect("broadcast 0: *");
 });

@@ -75,8 +75,10 @@ export class Tracking {
   /** The database of the latest change. While any user is confined, all keys that wait to be broadcast are in it. */
   #changedDb = 0;
   #isFlushScheduled = false;
-  /** Whether the next `flush` invalidates all keys. */
-  #invalidatesAll = false;
+  /** The databases for whose clients the next `flush` invalidates all keys. */
+  readonly #invalidatedDbs = new Set<number>();
+  /** The databases that the parts of a very large write have changed so far. */
+  readonly #largeWriteDbs = new Set<number>();
   #hadLeader = true;
   #stop: (() => void) | undefined;
 
@@ -84,12 +86,12 @@ export class Tracking {
     this.#parts = parts;
     parts.events.onDrop = () => this.#takeDeferred();
     parts.events.onEmptyFlush = () => {
-      this.invalidateAllSoon();
+      this.invalidateAllSoon(noDatabase);
       this.onEmptyFlush?.();
     };
-    this.#flushes = new PendingFlushes(parts.clock, (isComplete) => {
+    this.#flushes = new PendingFlushes(parts.clock, (isComplete, dbs) => {
       const everything = new Invalidation(undefined);
-      for (const tracker of this.trackers) tracker.reportFlush(isComplete, everything);
+      for (const tracker of this.trackers) tracker.reportFlush(isComplete, dbs, everything);
     });
   }
 
@@ -164,19 +166,19 @@ export class Tracking {
     writerOf: (label: string) => ReplyWriter | undefined,
   ): void {
     this.flush();
-    let isFlushed = false;
+    const flushedDbs = new Set<number>();
     for (const { db, key, label } of changes) {
-      if (key === undefined) isFlushed = true;
+      if (key === undefined) flushedDbs.add(db);
       else this.#changed(db, key.toString("latin1"), label === "" ? undefined : writerOf(label), true);
     }
     this.#broadcast(true);
-    if (isFlushed) this.flushedElsewhere(shard);
+    if (flushedDbs.size > 0) this.flushedElsewhere(shard, flushedDbs);
   }
 
-  /** Reports the flush of another shard to the clients that may have cached its keys. */
-  flushedElsewhere(shard: number): void {
-    this.#sendFlush(shard, ({ spansShards, awaitsAllFlushes }) => spansShards && !awaitsAllFlushes);
-    this.#flushes.add(shard, this.#shardCount);
+  /** Reports the flush of another shard to the clients that may have cached its keys. Omit `dbs` if it found none. */
+  flushedElsewhere(shard: number, dbs: ReadonlySet<number> = new Set([noDatabase])): void {
+    this.#sendFlush(shard, dbs, ({ spansShards, awaitsAllFlushes }) => spansShards && !awaitsAllFlushes);
+    this.#flushes.add(shard, this.#shardCount, dbs);
   }
 
   /** Invalidates all keys of the clients that may have cached keys of other shards. */
@@ -226,7 +228,11 @@ export class Tracking {
 
   /** Sends the pending invalidations, such as those of BCAST. The server calls this before it sends replies. */
   flush(): void {
-    if (this.#invalidatesAll) this.#invalidateAll(true);
+    if (this.#invalidatedDbs.size > 0) {
+      const dbs = new Set(this.#invalidatedDbs);
+      this.#invalidatedDbs.clear();
+      this.#invalidateAll(dbs, true);
+    }
     this.#broadcast(false);
   }
 
@@ -276,9 +282,11 @@ export class Tracking {
     const reads = isLast ? this.#takeDeferred() : this.#deferred;
     // Broadcasting so many keys would take too much memory.
     if (total > this.#parts.limits.trackedBytesMax / broadcastKeyBytes) {
+      for (const { db } of changes) this.#largeWriteDbs.add(db);
       if (!isLast) return;
       for (const read of reads) this.#track(read.key, read.tracker);
-      this.#invalidateAll(false, by);
+      this.#invalidateAll(this.#largeWriteDbs, false, by);
+      this.#largeWriteDbs.clear();
       return;
     }
     let next = first === 0 ? 0 : reads.findLastIndex(({ changesBefore }) => changesBefore <= first) + 1;
@@ -288,7 +296,7 @@ export class Tracking {
       if (key !== undefined)
         this.#changed(db, key.toString("latin1"), event === expiry ? undefined : by, false);
       else if (i === lastFlush && event === "replaced") this.#missedChanges();
-      else if (i === lastFlush) this.#invalidateAll(event === "flushdb", by);
+      else if (i === lastFlush) this.#invalidateAll(flushedDbsOf(changes), event === "flushdb", by);
       for (; next < reads.length && reads[next]!.changesBefore <= first + i + 1; next++)
         this.#track(reads[next]!.key, reads[next]!.tracker);
     }
@@ -322,12 +330,12 @@ export class Tracking {
   }
 
   /**
-   * Invalidates all keys, as Redis does even if FLUSHALL removes none. It is deferred, because a script could repeat
-   * that command many times at almost no cost.
+   * Invalidates all keys of the clients that see a database, as Redis does even if FLUSHALL removes none. It is
+   * deferred, because a script could repeat that command many times at almost no cost.
    */
-  invalidateAllSoon(): void {
+  invalidateAllSoon(db: number = 0): void {
     if (this.trackers.size === 0) return;
-    this.#invalidatesAll = true;
+    this.#invalidatedDbs.add(db);
     this.#flushSoon();
   }
 
@@ -374,10 +382,13 @@ export class Tracking {
     for (let i = 0; i < evictionBatchSize && this.#readers.size > maxKeys; i++) this.#evictOne();
   }
 
-  #invalidateAll(isFlush: boolean, by?: ReplyWriter): void {
-    this.#sendFlush(ownShard, ({ awaitsAllFlushes }) => !(isFlush && awaitsAllFlushes));
-    this.#clear();
-    if (isFlush) this.#flushes.add(ownShard, this.#shardCount);
+  /** Invalidates all keys of the clients that see one of the databases. */
+  #invalidateAll(dbs: ReadonlySet<number>, isFlush: boolean, by?: ReplyWriter): void {
+    this.#sendFlush(ownShard, dbs, ({ awaitsAllFlushes }) => !(isFlush && awaitsAllFlushes));
+    const affected = [...this.trackers].filter((tracker) => tracker.seesAnyOf(dbs));
+    if (affected.length === this.trackers.size) this.#clear();
+    else for (const tracker of affected) tracker.forgetKeys();
+    if (isFlush) this.#flushes.add(ownShard, this.#shardCount, dbs);
     // A flush that was not forwarded, such as FLUSHDB outside database 0, affects no other shard.
     for (const { out, awaitsAllFlushes } of this.trackers)
       if (awaitsAllFlushes && out === by) this.#flushes.stopWaiting();
@@ -387,12 +398,12 @@ export class Tracking {
    * Reports a flush to some clients: with a null invalidation if they accept one, and otherwise with the names of
    * their keys. It does not yield, because a client must not use its cache after the reply to its own flush.
    */
-  #sendFlush(shard: number, isAffected: (tracker: Tracker) => boolean): void {
+  #sendFlush(shard: number, dbs: ReadonlySet<number>, isAffected: (tracker: Tracker) => boolean): void {
     this.#forwarded.changedAll();
     const everything = new Invalidation(undefined);
     const named = new Map<Tracker, string[]>();
     for (const tracker of this.trackers) {
-      if (!isAffected(tracker) || !tracker.recordFlush(shard)) continue;
+      if (!isAffected(tracker) || !tracker.seesAnyOf(dbs) || !tracker.recordFlush(shard)) continue;
       if (tracker.acceptsNull) tracker.sendInvalidation(everything);
       else named.set(tracker, []);
     }
@@ -408,7 +419,7 @@ export class Tracking {
   }
 
   #clear(): void {
-    this.#invalidatesAll = false;
+    this.#invalidatedDbs.clear();
     this.#readers.clear();
     this.copies = 0;
     this.#readersBytes = 0;
@@ -416,6 +427,12 @@ export class Tracking {
   }
 }
 
+function flushedDbsOf(changes: readonly Change[]): Set<number> {
+  return new Set(changes.filter(({ key }) => key === undefined).map(({ db }) => db));
+}
+
+/** The database of a flush that has found no keys. Only users who are not confined see it. */
+const noDatabase = -1;
 /** Stands for this member's shard in `Tracker.recordFlush` and `PendingFlushes`. */
 const ownShard = -1;
 /** Maximum number of keys evicted per batch (about 1 ms of work). */
