@@ -85,6 +85,21 @@ test("a dry run lists all obstacles of a cluster that was not started for shards
   assert.equal(await cluster.control("STATUS"), undefined);
 });
 
+test("a dry run counts the other databases only for the shard that keeps them", async () => {
+  await using cluster = new ShardedProcesses({ machines: 1 });
+  await startWithoutShards(cluster);
+  for (const [db, mib] of [
+    [0, 20],
+    [1, 10],
+  ] as const) {
+    await using client = clientOf(cluster, db);
+    await Promise.all(Array.from({ length: mib * 100 }, (_, i) => client.set(`${i}`, "x".repeat(10_400))));
+  }
+  const notes = (await dryRun(cluster)).notes.join("\n");
+  const [, kept, moved] = /keeps about (\d+) MiB, and the new shard gets about (\d+) MiB/.exec(notes)!;
+  assert.ok(Math.abs(Number(kept) - 22) <= 2 && Math.abs(Number(moved) - 11) <= 2, notes);
+});
+
 test("the cache in database 0 is split and merged, and the other databases keep working", async () => {
   const args = ["--maxmemory", "96mb", "--maxmemory-databases", "0 0 allkeys-lru", "--etcd-database", "15"];
   await using cluster = new ShardedProcesses({

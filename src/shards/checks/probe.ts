@@ -67,13 +67,15 @@ export class SplitProbe {
     if (cut === undefined) return { ...common, keptBytes: bytes, movedBytes: 0 };
     for (const steps = own.state.measureCut(cut); own.isCurrent; await yieldToEventLoop(server.clock)) {
       const { done, value } = steps.next();
-      // Each of the two shards keeps all memory except that of the keys of the other.
-      if (done)
-        return {
-          ...common,
-          keptBytes: Math.max(0, bytes - value.movedBytes),
-          movedBytes: Math.max(0, bytes - value.keptBytes),
-        };
+      if (!done) continue;
+      // Each shard keeps all memory except that of the keys of the other. A new one has only database 0, without a history.
+      let droppedBytes = value.keptBytes + replica.store.history.bytes;
+      for (let db = 1; db < replica.store.settings.databases; db++) droppedBytes += replica.store.bytesOf(db);
+      return {
+        ...common,
+        keptBytes: Math.max(0, bytes - value.movedBytes),
+        movedBytes: Math.max(0, bytes - droppedBytes),
+      };
     }
     throw new KvorumError("LOADING", `${own.id} is loading a snapshot`);
   }
