@@ -1,4 +1,4 @@
-import { type DatabaseUsage, mergeUsage } from "../../src/base/memory/database-usage.ts";
+import { type DatabaseUsage, fullnessOf, mergeUsage } from "../../src/base/memory/database-usage.ts";
 import { cluster, type MemberState } from "../cluster/cluster.ts";
 import { bytes, duration, number, percentage } from "../parts/format.ts";
 import { keyUrl } from "../parts/route.ts";
@@ -41,12 +41,13 @@ export function Databases({ members }: UsageProps) {
   );
 }
 
-function Limit({ db, usedBytes, limitBytes, isNearlyFull }: DatabaseUsage) {
+function Limit(usage: DatabaseUsage) {
+  const { db, usedBytes, limitBytes, isNearlyFull } = usage;
   if (limitBytes === 0) return <span class="soft">none of its own</span>;
   return (
     <div class="build">
       {percentage(usedBytes, limitBytes)} of {bytes(limitBytes)}{" "}
-      {isNearlyFull && <span class="pill blocked">almost full</span>}
+      {isNearlyFull && <span class="pill blocked">{fullnessOf(usage)}</span>}
       <progress max={limitBytes} value={usedBytes} aria-label={`Memory of database ${db}`} />
     </div>
   );

@@ -151,7 +151,7 @@ describe("the alert rules", promtool, () => {
     // The cache has made room for 4 MiB since the counters were reset.
     assert.ok(valuesOf(full, /^kvorum_database_keys_evicted_total/)[0]! < 600);
     await assertFiring(() => full, "KvorumDatabaseIsFull");
-    await until(async () => /WARNING \S+: database 1 is almost full/.test((await status()).stdout));
+    await until(async () => /WARNING \S+: database 1 is full/.test((await status()).stdout));
     assert.doesNotMatch((await status()).stdout, /memory is/);
     await client.call("FLUSHDB");
     await until(async () => (await status()).code === 0);

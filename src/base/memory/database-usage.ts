@@ -13,6 +13,14 @@ export interface DatabaseUsage {
   readonly misses: number;
 }
 
+/** Describes a database whose policy cannot keep it below 90 % of its limit; undefined for any other. */
+export function fullnessOf(
+  usage: Pick<DatabaseUsage, "usedBytes" | "limitBytes" | "isNearlyFull">,
+): "full" | "almost full" | undefined {
+  if (!usage.isNearlyFull) return undefined;
+  return usage.usedBytes >= usage.limitBytes ? "full" : "almost full";
+}
+
 /** Returns the fields under the names that INFO and KVORUM STATUS use, without `db`. */
 export function usageFields(usage: DatabaseUsage): (readonly [name: string, value: string | number])[] {
   return [

@@ -1,4 +1,7 @@
 import { type Alarm, notJoinedAlarm, refusalAlarm, shutdownAlarm, summaries } from "../../base/health.ts";
+import { fullnessOf } from "../../base/memory/database-usage.ts";
+import { noEviction } from "../../engine/state/eviction/policy.ts";
+import { introducedIn, rulesAt } from "../../engine/version.ts";
 import type { PeerNetwork } from "../../peers/network.ts";
 import { corrupt, loading } from "../../replica/errors.ts";
 import { stallTexts } from "../../server/cluster/readiness.ts";
@@ -15,6 +18,11 @@ const oomAlarmMs = 60_000;
 const repairAlarmMs = 600_000;
 const containerAdvice =
   "maxmemory has its default value: raise the memory limit of the members' containers, set maxmemory, or delete keys.";
+const fullnessDetails = {
+  full: "Writes that add data are refused.",
+  "almost full":
+    "Keys that cannot be evicted take more than 90 % of the limit. Writes will be refused at 100 %.",
+};
 
 /**
  * Determines this node's active alarms. To add one to `kvorum status` and the dashboard, add it to `current`.
@@ -52,7 +60,8 @@ export class LocalAlarms {
       backupWindowAlarm(server),
       snapshotAlarm(server),
       this.#memoryAlarm(),
-      databaseAlarm(server),
+      ...databaseAlarms(server),
+      databaseLimitsAlarm(server),
       clientsAlarm(server),
       sessionAlarm(server),
       leaseAlarm(server),
@@ -89,19 +98,47 @@ export class LocalAlarms {
   }
 }
 
-function databaseAlarm({ budget, replica, settings }: ServerContext): Alarm | undefined {
+function databaseAlarms({ budget, replica, settings }: ServerContext): Alarm[] {
   // `etcdQuotaAlarm` covers the quota of a reserved etcd database.
   const hasQuota = ({ db, limitBytes }: DatabaseMemory): boolean =>
     db !== 0 && db === replica.store.etcdDatabase && limitBytes === settings.etcdQuotaBytes;
-  const full = budget
-    .databases()
-    .filter((one) => one.isNearlyFull && !hasQuota(one))
-    .map(({ db }) => db);
-  if (full.length === 0) return undefined;
-  const summary = `${full.length === 1 ? `database ${full[0]} is` : `databases ${full.join(", ")} are`} almost full`;
-  const detail =
-    "Keys that cannot be evicted take more than 90 % of the limit, at which writes are refused. Raise it in maxmemory-databases, or delete keys.";
-  return { severity: "warning", summary, detail };
+  const databases = budget.databases().filter((one) => !hasQuota(one));
+  return Object.entries(fullnessDetails).flatMap(([fullness, detail]) => {
+    const dbs = databases.filter((one) => fullnessOf(one) === fullness).map(({ db }) => db);
+    if (dbs.length === 0) return [];
+    return {
+      severity: "warning",
+      summary: `${dbs.length === 1 ? `database ${dbs[0]} is` : `databases ${dbs.join(", ")} are`} ${fullness}`,
+      detail: `${detail} Raise the limit in maxmemory-databases, or delete keys.`,
+    };
+  });
+}
+
+/** Warns of each part of `maxmemory-databases` that cannot take effect. */
+function databaseLimitsAlarm({ replica, settings }: ServerContext): Alarm | undefined {
+  const { maxmemoryDatabases, maxmemoryBytes, hasDefaultLimit } = settings;
+  // The engine version and the etcd database are known only after the log has been applied.
+  const isCurrent = replica.status === undefined || replica.availability.isCaughtUp;
+  if (maxmemoryDatabases.length === 0 || !isCurrent) return undefined;
+  const { store } = replica;
+  const problems: string[] = [];
+  if (!rulesAt(store.version).databaseLimits)
+    problems.push(
+      `It needs engine version ${introducedIn.databaseLimits}: members of 0.6.0 ignore it, and scripts are not limited. Upgrade all members, and remove engine-version-max.`,
+    );
+  for (const { db, limitBytes, policy } of maxmemoryDatabases) {
+    const isReserved = db !== 0 && db === store.etcdDatabase;
+    const countsTowardMaxmemory = maxmemoryBytes > 0 && (!isReserved || hasDefaultLimit);
+    if (db >= store.settings.databases)
+      problems.push(`Database ${db} does not exist: use a number below ${store.settings.databases}.`);
+    if (isReserved && policy !== noEviction)
+      problems.push(`Database ${db} is reserved for etcd clients and never evicts: use noeviction.`);
+    if (countsTowardMaxmemory && limitBytes > maxmemoryBytes)
+      problems.push(`The limit of database ${db} is above maxmemory: lower it, or raise maxmemory.`);
+  }
+  if (problems.length === 0) return undefined;
+  const detail = problems.join(" ");
+  return { severity: "warning", summary: "maxmemory-databases is not fully in effect", detail };
 }
 
 function clientsAlarm({ clients, clientsMax, stats }: ServerContext): Alarm | undefined {

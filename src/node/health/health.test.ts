@@ -319,6 +319,36 @@ test("a member at its connection limit warns only after it has rejected a client
   }
 });
 
+test("a database is almost full below its limit, and full from there on", () => {
+  using machine = new Machine();
+  const databases = () =>
+    [50, 95, 100, 120].map((usedBytes, db) => ({ db, usedBytes, limitBytes: 100, isNearlyFull: db > 0 }));
+  const alarms = new LocalAlarms(overlay(machine.server, { budget: overlay(idle.budget, { databases }) }));
+  assert.deepEqual(
+    alarms.current().map(({ summary }) => summary),
+    ["databases 2, 3 are full", "database 1 is almost full"],
+  );
+});
+
+test("each part of maxmemory-databases that cannot take effect is reported", () => {
+  using machine = new Machine();
+  for (const [version, db, limitBytes, policy, expected] of [
+    [13, 1, 1024 * MiB, "allkeys-lru", /^$/],
+    [13, 15, 2048 * MiB, "noeviction", /^$/],
+    [12, 1, MiB, "noeviction", /^It needs engine version 13: .* Upgrade all members/],
+    [13, 16, MiB, "noeviction", /^Database 16 does not exist: use a number below 16\.$/],
+    [13, 15, 0, "volatile-lru", /^Database 15 is reserved for etcd clients/],
+    [13, 1, 2048 * MiB, "noeviction", /^The limit of database 1 is above maxmemory/],
+  ] as const) {
+    const maxmemoryDatabases = [{ db, limitBytes, policy }];
+    const settings = { ...idle.settings, maxmemoryBytes: 1024 * MiB, maxmemoryDatabases };
+    const store = overlay(idle.replica.store, { version, etcdDatabase: 15 });
+    const replica = overlay(idle.replica, { store });
+    const alarms = new LocalAlarms(overlay(machine.server, { settings, replica })).current();
+    assert.match(alarms.map(({ detail }) => detail).join("\n"), expected);
+  }
+});
+
 /** Returns a `SlowLeader`, and a function that ends one period for each of its arguments. */
 function leaderOn(machine: Machine) {
   const delay = new WriteDelay(machine.server);
