@@ -206,15 +206,17 @@ function invalidValue(setting: Setting, { value, source }: Given): string {
   const { name, type, isSecret, placeholder = type.placeholder } = setting;
   if (isSecret && !isScalar(value))
     return `${name} (${source}): YAML does not read this value as text; put it in single quotes, or write '' for none`;
-  const problem = `${name} (${source}): expected ${type.expected}${isSecret ? "" : `, got ${describe(value)}`}`;
+  const problem = `${name} (${source}): expected ${type.expected}${isSecret ? "" : `, got ${describe(setting, value)}`}`;
   const looksLikeDuration = isTimeUnit(placeholder) && typeof value === "string" && /\d *[a-z:]/i.test(value);
   return looksLikeDuration
     ? `${problem}; the unit is ${placeholder.toLowerCase()}, or write a duration such as 2m or 1h30m`
     : problem;
 }
 
-function describe(value: unknown): string {
+function describe(setting: Setting, value: unknown): string {
   if (value instanceof Unquoted) return value.text;
   if (isScalar(value)) return quoted(value);
+  const text = textOf(setting, value);
+  if (text !== undefined) return quoted(text);
   return value === null ? "nothing" : Array.isArray(value) ? "a list" : "a map";
 }

@@ -51,6 +51,11 @@ test("a list is a YAML sequence or map, an array, or text with commas", async ()
     assert.match((await configure({ files: { main } })).errors, /got a (?:list|map)$/, main);
 });
 
+test("the error for an invalid list or map shows its text", async () => {
+  for (const main of ["maxmemory-databases:\n  - 1 8mb", "maxmemory-databases:\n  1: 8mb"])
+    assert.match((await configure({ files: { main } })).errors, /expected groups of .*, got "1 8mb"$/, main);
+});
+
 test("a …_FILE variable supplies a value, and an unusable file stops the node", async () => {
   const environment = { KVORUM_REQUIREPASS_FILE: "$DIR/secret" };
   for (const secret of ["p ß ", "p ß \n", "\ufeffp ß \r\n", Buffer.from("\ufeffp ß \r\n", "utf16le")]) {
