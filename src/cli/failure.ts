@@ -2,6 +2,7 @@ import { KvorumError, UsageError } from "../base/errors.ts";
 import { ConnectionError, KvClientError } from "../client/errors.ts";
 import { originalOf } from "../client/operations/failed-call.ts";
 import { DiskError } from "../platform/disk/disk.ts";
+import { explainDenial } from "../remote/connection-errors.ts";
 import { ConfigError } from "../settings/config-error.ts";
 import { RemovedError } from "../supervisor/removed-error.ts";
 
@@ -51,7 +52,7 @@ function linesOf(error: unknown): string[] {
   }
   if (error instanceof KvClientError) {
     const caveat = error.applied === "maybe" ? "; it may have been executed" : "";
-    return [`kvorum: ${oneLine(originalOf(error).message)}${caveat}`];
+    return [`kvorum: ${oneLine(explainDenial(originalOf(error).message))}${caveat}`];
   }
   if (error instanceof DiskError) return [`kvorum: ${diskFailure(error)}`];
   const message = error instanceof Error ? error.message : String(error);

@@ -63,11 +63,27 @@ export class KvClientError extends Error {
  * Converts an error reply to a `KvClientError`. `isInDoubt` means that an earlier attempt at the write may
  * have been applied.
  */
-export function answeredError({ code, message }: ReplyError, isInDoubt: boolean): KvClientError {
+export function answeredError(reply: ReplyError, isInDoubt: boolean): KvClientError {
+  const { code, message } = reply;
   const applied = appliedBy(code) ?? "no";
   const isProven = !isInDoubt || applied === "yes" || definite.test(message);
-  return new KvClientError(code, message, isProven ? applied : "maybe");
+  const text = withDatabaseHint(message, databaseOption);
+  return new KvClientError(
+    code,
+    text,
+    isProven ? applied : "maybe",
+    text === message ? {} : { cause: reply },
+  );
 }
+
+/** If the server has denied access to a database, says how to select another, in place of any earlier hint. */
+export function withDatabaseHint(message: string, how: string): string {
+  const denial = "NOPERM No permissions to access database";
+  if (!message.startsWith(denial)) return message;
+  return `${denial}: if the user is confined to another database, select it with ${how}`;
+}
+
+const databaseOption = "the option database, or at the end of the URL";
 
 /**
  * Converts the error reply to a script that can write. A failed script keeps its earlier writes, and it can
@@ -77,7 +93,7 @@ export function scriptError(reply: ReplyError, isInDoubt: boolean): KvClientErro
   const error = answeredError(reply, isInDoubt);
   return error.applied !== "no" || scriptChangedNothing.test(reply.message)
     ? error
-    : new KvClientError(error.code, error.message, "maybe");
+    : new KvClientError(error.code, error.message, "maybe", error.cause ? { cause: error.cause } : {});
 }
 
 const scriptChangedNothing =
@@ -90,7 +106,8 @@ const scriptChangedNothing =
 export function refusedError(error: ConnectionError, isInDoubt: boolean): KvClientError {
   const { message } = error;
   const { code } = new ReplyError(message);
-  return new KvClientError(code, message, isInDoubt ? "maybe" : (appliedBy(code) ?? "no"), { cause: error });
+  const applied = isInDoubt ? "maybe" : (appliedBy(code) ?? "no");
+  return new KvClientError(code, withDatabaseHint(message, databaseOption), applied, { cause: error });
 }
 
 /**

@@ -85,6 +85,7 @@ export function callCluster(client: KvClient, words: readonly RequestArgument[])
 /** Converts an error that came from the server back into an error reply. Rethrows any other error. */
 export function toErrorReply(error: unknown): ReplyError {
   const original = error instanceof KvClientError ? originalOf(error) : undefined;
+  if (original?.cause instanceof ReplyError && original.code === "NOPERM") return original.cause;
   if (original !== undefined && isServerError(original)) return new ReplyError(original.message);
   throw original ?? error;
 }

@@ -1,4 +1,4 @@
-import { ConnectionError } from "../client/errors.ts";
+import { ConnectionError, withDatabaseHint } from "../client/errors.ts";
 
 /** Rewrites a server's rejection of a connection into a message that says what the user can do. */
 export function explainConnectionError(error: ConnectionError, where: string, db: number): ConnectionError {
@@ -18,7 +18,12 @@ export function explainConnectionError(error: ConnectionError, where: string, db
       `${where} requires TLS: pass --tls and --tls-ca FILE, and if it requires a client certificate, --tls-cert FILE and --tls-key FILE`,
     );
   }
-  return new ConnectionError("REFUSED", `${where} refused this client: ${error.message}`);
+  return new ConnectionError("REFUSED", `${where} refused this client: ${explainDenial(error.message)}`);
+}
+
+/** Adds advice to a server's error message if it denies access to a database. */
+export function explainDenial(message: string): string {
+  return withDatabaseHint(message, "--db NUMBER");
 }
 
 /** Whether the server refused the connection because it needs a password. */

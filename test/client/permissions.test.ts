@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { test } from "node:test";
 import { type Job, KvClient, type KvClientOptions, type Namespace } from "../../src/client/index.ts";
 import type { Reply } from "../../src/protocol/reply.ts";
+import { runKvorum } from "../support/command-line.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { until } from "../support/until.ts";
@@ -218,4 +219,17 @@ test("the topology needs a login but no permission, and omits the rest of the st
     "id client cluster role term leader maxmemory_policy paused_ms members",
   );
   await assert.rejects(run.client.call("KVORUM", "STATUS"), denied);
+});
+
+test("a user who has not selected its database gets a hint after the server's error", async () => {
+  await using setup = await start("+@all ~* db=3");
+  const message = /^NOPERM No permissions to access database: .* select it with the option database/;
+  await assert.rejects(setup.client.get("a"), { ...denied, message });
+  const url = `redis://app:any@127.0.0.1:${setup.node.port}`;
+  await using other = new KvClient(`${url}/2`);
+  await assert.rejects(other.get("a"), { ...denied, message });
+  for (const flags of [[], ["--db", "2"]]) {
+    const { stderr } = await runKvorum(["get", "a", "-c", url, ...flags]);
+    assert.match(stderr, /NOPERM No permissions to access database: [^:]* select it with --db NUMBER\n$/);
+  }
 });

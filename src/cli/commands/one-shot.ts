@@ -4,6 +4,7 @@ import { blocks, isAboutKeys } from "../../client/api/call.ts";
 import { commandNamed } from "../../protocol/commands/table.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import { callCluster, openClient } from "../../remote/cluster-client.ts";
+import { explainDenial } from "../../remote/connection-errors.ts";
 import { visible } from "../../remote/escape.ts";
 import { dial } from "../../remote/server-connection.ts";
 import type { Target } from "../../remote/target.ts";
@@ -118,7 +119,7 @@ export async function callOnce(
   const reply = await (isStreamCommand(bytes) ? stream(target, bytes, print) : ask(target, words, timeoutMs));
   if (reply === undefined) return;
   if (!(reply instanceof ReplyError)) return print(reply);
-  await write(process.stderr, `kvorum: ${visible(reply.message)}\n`);
+  await write(process.stderr, `kvorum: ${visible(explainDenial(reply.message))}\n`);
   throw new ReportedError(reply.message);
 }
 
