@@ -80,7 +80,7 @@ export class KvorumProvider implements Provider {
   }
 }
 
-if (import.meta.main) {
+async function main(): Promise<void> {
   await using client = new KvClient(process.env.KVORUM_CONNECT);
   const stopped = new Promise((resolve) => process.once("SIGINT", resolve).once("SIGTERM", resolve));
   const features = OpenFeature.getClient();
@@ -94,3 +94,5 @@ if (import.meta.main) {
   await stopped;
   await OpenFeature.close();
 }
+
+if (import.meta.main) void main();

@@ -86,6 +86,7 @@ export function boundsAtRest(nodes: number): Bounds {
     // One sample per tick of 100 ms.
     "RecentRevisions.samples": limits.largeRevisionKeptMs / 100 + 1,
     ...each("Usage.spans Usage.others Stats.durations", commands.length),
+    "UserStats.users": limits.userStatsMax,
     "Stats.errors": limits.errorCodesMax + 1,
     "Users.compiled": limits.usersMax,
     // Each abort takes one time limit, and removes the offenders whose last abort is two maximum delays ago.
@@ -110,7 +111,10 @@ export function boundsAtRest(nodes: number): Bounds {
     "ObservedEngine.onCommand": any,
 
     // Totals since the start, settings, and sums that are reset before their next use.
-    ...each("Stats Histogram.count Rate.lastCount Pauses.longCount Snapshotter.saves Repair.count", any),
+    ...each(
+      "Stats UserUsage Histogram.count Rate.lastCount Pauses.longCount Snapshotter.saves Repair.count",
+      any,
+    ),
     "DiskSpeed.delays": any,
     ...each(
       "Wal.appendedBytes LagHistory.first Holder.lateCount MemoryLimit AccessControl.loadedChangeCount",

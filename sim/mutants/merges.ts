@@ -44,7 +44,7 @@ export const merges: readonly Mutant[] = [
     rule: "A split or merge never leaves a client-side cache stale.",
     foundBy: ["simulator"],
     file: "pubsub/tracking.js",
-    right: "this.#track(key, tracker);",
-    wrong: ";",
+    right: "for (const key of keys)\n            this.#track(key, tracker);",
+    wrong: "",
   },
 ];

@@ -25,7 +25,7 @@ const fixed: Readonly<Record<string, string>> = {
     smallFileBytesMax shardsMax splitsMax restoreRevisionsMin stringBytesMax filterBytesMax fieldDeadlineMsMax
     listedLockKeysMax`,
   "A measurement or share of the host's memory, disk or descriptors, which are not simulated": `
-    filesKept connectionsKept clientBytes cacheWritesShare heapBytesMin stackBytesMin programBytesMax programStepBytes
+    filesKept connectionsKept clientBytes cacheWritesShare pendingWritesShare heapBytesMin stackBytesMin programBytesMax programStepBytes
     containerBufferShare containerRelayShare containerBytesSafe retentionDiskShare retentionSnapshotFactor
     retentionFreeBytesMin retentionFillBytesPerSecond retentionReleaseMs connectionsGuaranteed containerRefuseShare lowSpaceShare
     lowSpaceShareBytes lowSpaceBytesMin`,

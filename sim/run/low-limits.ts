@@ -70,6 +70,7 @@ const capacities: Limits<readonly number[]> = {
   evictedPerCommand: [1, 4],
   evictionCandidatesMax: [16],
   marginBytesMin: [100],
+  userStatsMax: [1],
   recentWaiterKeysMax: [1],
   recentWaiterBytesMax: [16],
   sparePagesMax: [0, 1],

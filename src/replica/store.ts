@@ -127,6 +127,10 @@ export class EngineStore implements Store {
     );
   }
 
+  growthOf(db: number): number {
+    return this.#engine.growthLimit.databases.totalOf(db);
+  }
+
   get etcdDatabase(): number {
     return this.#engine.etcdDatabase;
   }

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Queue, QueueEvents, Worker } from "bullmq";
+import { LiveServer } from "../support/server/live-server.ts";
 import { until } from "../support/until.ts";
 import { type Application, stores } from "./stores.ts";
 
@@ -79,3 +80,25 @@ const program: Application = async ({ addresses, loseLeader }) => {
 
 for (const { where, options, lend } of stores)
   test(`bullmq processes each job once ${where}`, options, () => lend(program));
+
+test("workers drain a database that is at its limit", async (t) => {
+  await using live = await LiveServer.start({
+    maxmemoryDatabases: [{ db: 2, limitBytes: 2_000_000, policy: "noeviction" }],
+  });
+  const connection = { host: "127.0.0.1", port: live.port, db: 2 };
+  const queue = new Queue("mails", { connection, defaultJobOptions: { removeOnComplete: true } });
+  t.after(() => queue.close());
+  const add = (): Promise<unknown> => queue.add("mail", { text: "x".repeat(10_000) });
+  let [added, done] = [0, 0];
+  await assert.rejects(async () => {
+    for (; added < 1_000; added++) await add();
+  }, /database 2 would exceed its limit/);
+  // The check for stalled jobs begins with a SET, which fails until the first job is finished.
+  const worker = new Worker("mails", async () => void done++, { connection, skipStalledCheck: true });
+  const errors: Error[] = [];
+  worker.on("error", (error) => errors.push(error));
+  await until(() => done === added || errors.length > 0);
+  await worker.close(true);
+  assert.deepEqual(errors, []);
+  await add();
+});

@@ -41,7 +41,9 @@ async function start(place: string, databases: string, ...settings: string[]): P
     time,
     async open(db) {
       const send = node.connect();
-      await send(`SELECT ${db}`);
+      // The scripts of a restricted user take another path than those of "default".
+      const login = place === "follower" ? "AUTH app any" : "PING";
+      await send(`ACL SETUSER app on nopass ~* +@all -debug; ${login}; SELECT ${db}`);
       return send;
     },
     usedBytes: (db) => server.replica.store.bytesOf(db),
@@ -93,7 +95,7 @@ for (const place of testSize(["memory", "follower"], ["memory", "leader", "follo
         "-OOM",
       ]);
       assert.deepEqual(await full("FUNCTION LOAD x; ACL SETUSER a"), ["-ERR", "OK"]);
-      await full(times(10, (i) => `DEL k:${i}`));
+      await full(times(30, (i) => `DEL k:${i}`));
       assert.deepEqual(await full("SET again 1"), ["OK"]);
     });
 
@@ -222,6 +224,8 @@ for (const place of testSize(["memory", "follower"], ["memory", "leader", "follo
           `SELECT 3; ${times(800, (i) => `SET k${i} ${value}`)}; SWAPDB 3 ${db}`,
           `SELECT 4; ${evalOf(`${writeLoop(800)} redis.call('SWAPDB',4,${db})`)}`,
           `SELECT ${db}; SET k ${"v".repeat(3 * mib)}`,
+          `SELECT ${db}; SETRANGE k ${3 * mib} v`,
+          `SELECT 3; ${evalOf(writeLoop(800))}; SWAPDB 3 4; ${evalOf(`return redis.call('SWAPDB',4,${db})`)}`,
           `SELECT ${db}; BF.RESERVE filter 0.01 10000000`,
           `SELECT ${db}; ${evalOf(writeLoop(800))}`,
           `SELECT ${db}; MULTI; ${times(800, (i) => `SET k${i} ${value}`)}; EXEC`,
@@ -229,8 +233,48 @@ for (const place of testSize(["memory", "follower"], ["memory", "leader", "follo
         ]) {
           const send = await scene.open(0);
           assert.match((await send(pipeline)).at(-1)!, /^-(OOM|EXECABORT)/, pipeline.slice(0, 60));
-          assert.deepEqual(await send(`SELECT ${db}; DBSIZE; SELECT 3; FLUSHDB`), ["OK", "0", "OK", "OK"]);
+          assert.deepEqual(await send(`SELECT ${db}; DBSIZE; SELECT 3; FLUSHDB; SELECT 4; FLUSHDB`), [
+            "OK",
+            "0",
+            "OK",
+            "OK",
+            "OK",
+            "OK",
+          ]);
         }
+    });
+
+    test("a command that multiplies stored data is rolled back at the margin, and executed if its result fits", async () => {
+      await using scene = await start(place, "1 2mb noeviction");
+      const send = await scene.open(1);
+      await send(
+        `JSON.SET j $ [${Array(2_000).fill(0)}]; SET v1 ${value}; RPUSH l ${Array(2_000).fill(1).join(" ")}`,
+      );
+      const usedBytes = scene.usedBytes(1);
+      assert.deepEqual(await send(`JSON.SET j $[*] "${value}"; SORT l BY nosort GET v* STORE d`), [
+        "-OOM",
+        "-OOM",
+      ]);
+      assert.equal(scene.usedBytes(1), usedBytes);
+      const small = `JSON.SET j $[0:9] "${value}"; SORT l BY nosort LIMIT 0 9 GET v* STORE d; SETRANGE k ${mib} v`;
+      assert.deepEqual(await send(small), ["OK", "9", `${mib + 1}`]);
+    });
+
+    test("a script is charged only for the entries that a capped stream keeps", async () => {
+      await using scene = await start(place, "1 2mb noeviction");
+      const send = await scene.open(1);
+      const adding = (cap: string): string =>
+        evalOf(
+          `for i=1,1500 do redis.call('XADD','s','MAXLEN',${cap},'*','f',string.rep('v',4000)) end return 1`,
+        );
+      assert.deepEqual(await send(["10", "'~',10", "1000"].map(adding).join("; ")), ["1", "1", "-OOM"]);
+    });
+
+    test("a volatile policy gives a script no room for keys that have no TTL", async () => {
+      await using scene = await start(place, "1 2mb volatile-lru");
+      const send = await scene.open(1);
+      await send(`SET kept ${"v".repeat(1_800_000)}; ${times(200, (i) => `SET k${i} v EX 1000`)}`);
+      assert.deepEqual(await send(evalOf(writeLoop(400))), ["-OOM"]);
     });
 
     test("a write that replaces the data of a database fits", async () => {

@@ -18,6 +18,7 @@ async function turnsFor(
   conversation.take({ client: 0, sends: encodeRequest(["SET", "big", Buffer.alloc(100_000, "v")]) });
   // The first calls of a command are all timed. These tests are about commands that are already frequent.
   conversation.server.stats.calls.fill(1_000_000);
+  conversation.server.stats.users.of("default").calls = 1_000_000;
   conversation.clock.msPerLook = limits.turnMsMax / 2;
   const { turns } = conversation;
   const request = Buffer.concat(commands.map((words) => encodeRequest(words)));

@@ -17,7 +17,7 @@ import { rulesAt } from "../version.ts";
 import { applyTransaction } from "./apply-transaction.ts";
 import { serveWaiters } from "./blocked/serving.ts";
 import { Branch } from "./branch.ts";
-import { runWithinDatabaseLimit } from "./database-limits.ts";
+import { canOutgrowRequest, runWithinDatabaseLimit } from "./database-limits.ts";
 import type { Attempt, EngineCommand } from "./engine-command.ts";
 import type { CommandTable, Execution, NestedExecutor, Slice } from "./execution.ts";
 import { LegacyWriteMemory } from "./legacy-write-memory.ts";
@@ -65,7 +65,9 @@ export class Executor implements NestedExecutor {
     const x = this.#execution;
     const { state } = this;
     if (state.shard.isActive && this.refusesSlots(command, args, db, out)) return undefined;
-    if (this.table.isTransactionById[command.id]) {
+    const { databases } = state.growthLimit;
+    const needsRollback = databases.isOn && canOutgrowRequest(command) && databases.needsRollback(db);
+    if (this.table.isTransactionById[command.id] || needsRollback) {
       const before = out.length;
       if (!this.transaction(out, (step) => step(command, args, db))) {
         out.truncate(before);

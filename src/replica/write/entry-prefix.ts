@@ -41,7 +41,7 @@ export class EntryPrefix {
    * even if they fill the batch, because they would fill the next one too. So check the queue's capacity first.
    */
   addSettings(
-    request: Pick<Request, "command" | "args" | "origin">,
+    request: Pick<Request, "command" | "args" | "db" | "origin">,
     quorum: number,
     mayRunScript: boolean,
   ): void {

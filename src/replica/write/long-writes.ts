@@ -191,7 +191,11 @@ class LongWrite implements Origin {
       queue.held.add(this);
       return;
     }
-    entryPrefix.addSettings({ command: this.#command, args: this.#args, origin: this.#origin }, quorum, true);
+    entryPrefix.addSettings(
+      { command: this.#command, args: this.#args, db: this.#db, origin: this.#origin },
+      quorum,
+      true,
+    );
     const join = joinCommand(id, this.#args, index);
     const pages = maxPagesOf(index === 0 ? this.#args : join);
     queue.addWrite(join, this.#db, this.#origin, quorum, pages);

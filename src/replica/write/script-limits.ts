@@ -1,7 +1,8 @@
 import type { Engine } from "../../engine/engine.ts";
-import { isMeasuredInDatabases } from "../../engine/executor/database-limits.ts";
+import { canOutgrowRequest, isMeasuredInDatabases } from "../../engine/executor/database-limits.ts";
 import { forEachNested } from "../../engine/executor/nested-commands.ts";
 import { copiesData, deliveryOptionsOf } from "../../engine/executor/write-memory.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
 import { commands } from "../../protocol/commands/table.ts";
 import { encodeCall } from "../caller.ts";
 import type { Request } from "../contract.ts";
@@ -54,7 +55,7 @@ export function limitScripts(
 export function limitDatabases(
   engine: Engine,
   queue: WriteQueue,
-  request: Pick<Request, "command" | "origin">,
+  request: Pick<Request, "command" | "args" | "db" | "origin">,
   quorum: number,
 ): void {
   const numbers = databaseLimitsFor(engine, request);
@@ -66,14 +67,20 @@ export function limitDatabases(
 /** Returns the numbers for `DatabaseGrowth.set` if the engine has to enforce the limits of databases for a write. */
 export function databaseLimitsFor(
   { rules, growthLimit }: Engine,
-  { command, origin }: Pick<Request, "command" | "origin">,
+  request: Pick<Request, "command" | "args" | "db" | "origin">,
 ): number[] | undefined {
-  if (!isMeasuredById[(command.numbered ?? command).id] || !rules.databaseLimits) return undefined;
-  const rooms = origin.scriptMemory?.databaseRooms?.();
+  if (!mayNeedDatabaseLimits(request.command) || !rules.databaseLimits) return undefined;
+  const rooms = request.origin.scriptMemory?.databaseRooms?.(request);
   return rooms && growthLimit.databases.encode(rooms);
 }
 
-const isMeasuredById: readonly boolean[] = commands.map(isMeasuredInDatabases);
+export function mayNeedDatabaseLimits({ inner }: Command): boolean {
+  return mayNeedLimitsById[inner.id]!;
+}
+
+const mayNeedLimitsById: readonly boolean[] = commands.map(
+  (command) => isMeasuredInDatabases(command) || canOutgrowRequest(command),
+);
 
 function areEqual(logged: readonly number[] | undefined, numbers: readonly number[]): boolean {
   return logged?.length === numbers.length && numbers.every((number, i) => number === logged[i]);

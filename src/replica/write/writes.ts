@@ -14,6 +14,7 @@ import { EntryPrefix } from "./entry-prefix.ts";
 import { LongWrites } from "./long-writes.ts";
 import { workSignatureOf } from "./pending-work.ts";
 import { Prefixer } from "./prefixer.ts";
+import { mayNeedDatabaseLimits } from "./script-limits.ts";
 import { splitOf } from "./split.ts";
 import type { SubscriberUpdatesParts } from "./subscriber-updates.ts";
 import type { VersionGate } from "./version-gate.ts";
@@ -125,7 +126,8 @@ export class Writes {
         split,
         wanted,
       );
-    if (mayBeSlow) this.#entryPrefix.addSettings(request, wanted, signature !== undefined);
+    if (mayBeSlow || mayNeedDatabaseLimits(command))
+      this.#entryPrefix.addSettings(request, wanted, signature !== undefined);
     this.#reads.moveToBatch(origin);
     this.#queue.addWrite(logged, db, origin, wanted, isBlocking ? pagesPerWait : undefined);
     if (signature !== undefined) this.#queue.addWork(signature);

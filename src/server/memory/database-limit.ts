@@ -33,13 +33,14 @@ export class DatabaseLimit extends MemoryLimit {
     const { countedBytes: usedBytes } = this.budget.assess();
     const excessBytes = isDraining ? usedBytes - limitBytes : this.followExcess(usedBytes);
     const evicts = (evictor.isOn && !evictor.isFull) || evictor.awaitsLeader;
-    const share = evicts ? this.#replica.store.eviction.evictableShareOf(db) : 0;
+    // The size of the keys with a TTL is not known.
+    const makesRoom = evicts && this.#replica.store.eviction.policyOf(db)?.isVolatile === false;
     return {
       db,
       usedBytes,
       softBytes: evicts || isDraining ? Number.POSITIVE_INFINITY : limitBytes,
       hardBytes: limitBytes + databaseMarginBytes(limitBytes, excessBytes),
-      evictableBytes: Math.min(share * usedBytes, limitBytes),
+      evictableBytes: makesRoom ? Math.min(usedBytes, limitBytes) : 0,
     };
   }
 

@@ -1,6 +1,10 @@
 import { limits } from "../../base/limits.ts";
+import { isMeasuredInDatabases } from "../../engine/executor/database-limits.ts";
+import type { Growth } from "../../engine/executor/growth.ts";
 import type { DatabaseRoom } from "../../engine/state/scripts/database-growth.ts";
-import type { Replica, ScriptMemory } from "../../replica/contract.ts";
+import type { Arguments } from "../../protocol/arguments.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
+import type { Replica, Request, ScriptMemory } from "../../replica/contract.ts";
 import type { MemoryBudget } from "./budget.ts";
 import type { MemoryLimits } from "./limits.ts";
 import { cacheScriptMarginBytes } from "./margins.ts";
@@ -14,6 +18,7 @@ interface Parts {
 /** Tells the proposer of a script or copy how much it may add. The engine enforces that when the log entry is applied. */
 export class ScriptRoom implements ScriptMemory {
   readonly #parts: Parts;
+  #growth: Growth | undefined;
   #cacheRoom: { readonly revision: number; readonly bytes: number } | undefined;
 
   constructor(parts: Parts) {
@@ -53,16 +58,31 @@ export class ScriptRoom implements ScriptMemory {
     return bytes;
   }
 
-  databaseRooms(): DatabaseRoom[] | undefined {
+  databaseRooms({ command, args, db }: Pick<Request, "command" | "args" | "db">): DatabaseRoom[] | undefined {
     const { memory, replica } = this.#parts;
     if (memory.databases.length === 0) return undefined;
+    if (!isMeasuredInDatabases(command)) {
+      const room = memory.of(db)?.measureRoom();
+      const isAtRisk =
+        room !== undefined && room.usedBytes + this.#estimate(command, args, db) > room.hardBytes;
+      return isAtRisk ? [{ ...room, needsRollback: true }] : undefined;
+    }
     const { store } = replica;
     const rooms = memory.databases.map((limit) => limit.measureRoom());
     // SWAPDB can give the keys of any database to one with a limit.
-    for (let db = 0; db < store.settings.databases; db++)
-      if (memory.of(db) === undefined && store.eviction.keyspaceOf(db)!.records > 0)
-        rooms.push({ db, usedBytes: store.bytesOf(db), ...noLimit });
+    for (let other = 0; other < store.settings.databases; other++) {
+      const isUsed = store.eviction.keyspaceOf(other)!.records > 0 || store.growthOf(other) !== 0;
+      if (isUsed && memory.of(other) === undefined)
+        rooms.push({ db: other, usedBytes: store.bytesOf(other), ...noLimit });
+    }
     return rooms;
+  }
+
+  /** Returns an upper bound for what a command stores, apart from the effects of pending writes, which have their reservations. */
+  #estimate(command: Command, args: Arguments, db: number): number {
+    this.#growth ??= this.#parts.replica.store.createGrowth();
+    this.#growth.reset();
+    return this.#growth.add(command, args, db);
   }
 
   /** Called at the end of an event loop iteration, since the memory in use may have changed. */

@@ -20,8 +20,8 @@ export const checkedWriteCommands: EngineCommands = {
 function runIfAllowed(x: Execution): void {
   const { args, db, state, out } = x;
   const { inner: command, innerAt } = x.command;
-  if (command.script !== undefined || !needsUser(command, true)) {
-    out.error("ERR KVORUM FOR executes FT.DROPINDEX and LEASE REVOKE only");
+  if (command.script !== undefined || !needsUser(command, state.rules.databasePermissions)) {
+    out.error("ERR KVORUM FOR executes FT.DROPINDEX only");
     return;
   }
   inner.takeRest(args, innerAt);

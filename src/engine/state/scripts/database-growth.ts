@@ -11,6 +11,8 @@ export interface DatabaseRoom {
   readonly hardBytes: number;
   /** The bytes by which eviction can reduce the size afterwards. */
   readonly evictableBytes: number;
+  /** Whether a single command may exceed the hard limit, and so has to be executed like a transaction. */
+  readonly needsRollback?: boolean;
 }
 
 /**
@@ -32,11 +34,22 @@ export class DatabaseGrowth {
     this.#rows = rows;
   }
 
-  /** Returns the numbers for `set`, from measurements of the current state. They must cover each database that has data. */
+  totalOf(db: number): number {
+    return this.#totalBytes[db]!;
+  }
+
+  /** Returns the numbers for `set`, from measurements of the current state. A database may be left out if it is empty and `totalOf` it is 0. */
   encode(rooms: readonly DatabaseRoom[]): number[] {
     const numbers: number[] = [];
-    for (const { db, usedBytes, softBytes, hardBytes, evictableBytes } of rooms)
-      numbers.push(db, usedBytes - this.#totalBytes[db]!, softBytes, hardBytes, evictableBytes);
+    for (const { db, usedBytes, softBytes, hardBytes, evictableBytes, needsRollback } of rooms)
+      numbers.push(
+        db,
+        usedBytes - this.totalOf(db),
+        softBytes,
+        hardBytes,
+        evictableBytes,
+        needsRollback ? 1 : 0,
+      );
     return numbers.map(Math.ceil);
   }
 
@@ -48,10 +61,16 @@ export class DatabaseGrowth {
 
   /** The size of a database, with the writes of the running transaction. */
   sizeOf(db: number): number {
-    const offset = this.#field(db, fields.offset);
-    return (
-      (offset === undefined ? 0 : offset + this.#totalBytes[db]!) + (this.#uncommittedBytes.get(db) ?? 0)
-    );
+    return (this.#field(db, fields.offset) ?? 0) + this.totalOf(db) + (this.#uncommittedBytes.get(db) ?? 0);
+  }
+
+  hasLimit(db: number): boolean {
+    return Number.isFinite(this.#field(db, fields.hard));
+  }
+
+  /** See `DatabaseRoom.needsRollback`. */
+  needsRollback(db: number): boolean {
+    return this.#field(db, fields.rollback) === 1;
   }
 
   isFull(db: number): boolean {
@@ -109,8 +128,8 @@ export class DatabaseGrowth {
 }
 
 /** The positions in the numbers of one database, which begin with its index. */
-const fields = { offset: 1, soft: 2, hard: 3, evictable: 4 } as const;
-const numbersPerDatabase = 5;
+const fields = { offset: 1, soft: 2, hard: 3, evictable: 4, rollback: 5 } as const;
+const numbersPerDatabase = 6;
 
 export function overDatabaseLimit(db: number): string {
   return `OOM command not allowed because database ${db} would exceed its limit in 'maxmemory-databases': delete keys, or raise the limit`;
