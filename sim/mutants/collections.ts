@@ -52,7 +52,7 @@ export const collections: readonly Mutant[] = [
     file: "engine/commands/keys/eviction.js",
     right: "const handle = peekKey(x, i);",
     wrong: `let handle = 0;
-        x.keyspace.store.sample(false, Math.imul(x.state.eviction.evictedKeys[x.db]! + i, 0x9e3779b1) >>> 1, 1, (one) => {
+        x.keyspace.store.sample(false, Math.imul(x.state.eviction.evictedKeys[x.db] + i, 0x9e3779b1) >>> 1, 1, (one) => {
             handle = one;
         });`,
   },

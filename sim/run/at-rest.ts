@@ -132,7 +132,8 @@ async function deleteData({ engine, server }: RestingMember, command: "DEL" | "F
   // FLUSHALL leaves the database that is reserved for etcd clients.
   for (const db of used.filter((db) => command === "DEL" || (db > 0 && db === etcdDatabase))) {
     const keys = await send(db, "KEYS", "*");
-    if (Array.isArray(keys) && keys.length > 0) void send(db, "DEL", ...(keys as Buffer[]));
+    // A large DEL is replicated in parts, so it must end before the member's session is closed below.
+    if (Array.isArray(keys) && keys.length > 0) await send(db, "DEL", ...(keys as Buffer[]));
   }
   for (const { db } of keyspaces) if (history.isKept(db)) void send(db, "ETCD", "STOPHISTORY");
   for (const { name } of engine.indexes.all) void send(0, "FT.DROPINDEX", name);
