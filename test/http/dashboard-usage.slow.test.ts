@@ -67,7 +67,7 @@ test("the overview adds up the usage at all members, and names those that report
   const hosts = ids.map((id) => httpOf(cluster, id));
   const page = await open(browser, `http://${hosts[0]}/`, hosts, faults);
   page.setDefaultTimeout(patience.timeout);
-  await untilRow(page, /^db 1 noeviction .* of 1 MiB almost full .*0 9 3 75\.0%$/);
+  await untilRow(page, /^db 1 noeviction .* of 1 MiB full .*0 9 3 75\.0%$/);
   await untilRow(page, /^<i>ann 7 /);
 
   await page.route(`http://${hosts[2]}/api/overview*`, async (route) => {
