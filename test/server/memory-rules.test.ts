@@ -268,6 +268,21 @@ for (const [excess, leads, atTick, atWrite, afterGrowth] of [
     settle(afterGrowth);
   });
 
+test("the estimates for pending writes start anew once those are applied", async () => {
+  const { server, replica } = await start(-1e6);
+  const { reservations } = server.memory.total;
+  let onApplied = (_areApplied: boolean): void => {};
+  Object.assign(replica, { afterPendingWrites: (task: typeof onApplied) => Boolean((onApplied = task)) });
+  const isExhaustedBy = (...words: string[]): boolean => {
+    const args = encodeCall(words);
+    reservations.add({ command: commandOf(args), args, db: 0 } as Request);
+    return reservations.areExhausted();
+  };
+  assert.equal(isExhaustedBy("SETRANGE", "large", "5000000", "v"), true);
+  onApplied(true);
+  assert.equal(isExhaustedBy("COPY", "missing", "copy"), false);
+});
+
 test("a cache marks its pending writes at half a window, and refuses a write only if nothing can be evicted", async () => {
   const { evictor, eviction, budget, usage, submitted, answer } = await startCache(-1e6, true);
   const admit = (bytes: number): string => `${evictor.admits(bytes - 16, true)} ${submitted()}`;

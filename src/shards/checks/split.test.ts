@@ -41,21 +41,23 @@ test("only the initial splits of a nearly empty cluster skip the memory check", 
 });
 
 test("members without a supervisor are told if the ports of the new shard are in use", async () => {
-  const members = [6379, 6380].map((port, at) => ({
-    id: `n${at + 1}`,
-    client: `h:${port}`,
-    peer: `h:${port + 100 * (at + 1)}`,
-  }));
-  const parent = { shard: 0, members } as unknown as ShardInfo;
   const parts = { directory: { ask: async () => ({}) } } as unknown as ShardParts;
   const ids = ["n1", "n2"];
+  const splitWith = (clientStep: number, httpStep: number): Promise<void> => {
+    const members = ids.map((id, at) => ({
+      id,
+      client: `h:${6379 + at * clientStep}`,
+      peer: `h:${16_379 + at * 100}`,
+      http: `h:${8379 + at * httpStep}`,
+    }));
+    const parent = { shard: 0, members } as unknown as ShardInfo;
+    const plan = { parent, first: 1, shard: 1, machines: ids, absent: ids, replicas: [] };
+    return admitSplit(parts, {} as Machines, plan, true);
+  };
   await assert.rejects(
-    admitSplit(
-      parts,
-      {} as Machines,
-      { parent, first: 1, shard: 1, machines: ids, absent: ids, replicas: [] },
-      true,
-    ),
+    splitWith(1, 100),
     /refused: \[1\] .*--shards 1\. \[2\] .* listen on h:6380, where .*--shard-port-step/,
   );
+  await assert.rejects(splitWith(100, 1), /listen on h:8380, where/);
+  await assert.rejects(splitWith(100, 100), /^(?!.*would listen).*--shards 1/);
 });
