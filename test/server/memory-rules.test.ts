@@ -99,6 +99,9 @@ test("deleted data is released sooner from 90 % of the limit until 50 %, and fas
     return `${eviction.isTight} ${counts.dropSpares}`;
   });
   assert.deepEqual(pressures, ["false 0", "true 0", "true 0", "false 0", "true 0", "true 1"]);
+  server.settings.update({ maxmemoryBytes: 0 });
+  assert.equal(eviction.isTight, false);
+  server.settings.update({ maxmemoryBytes: limit });
   for (const [isUrgent, msPerStep, steps] of [
     [false, 0, 200],
     [false, 1, 2],
@@ -272,7 +275,10 @@ test("the estimates for pending writes start anew once those are applied", async
   const { server, replica } = await start(-1e6);
   const { reservations } = server.memory.total;
   let onApplied = (_areApplied: boolean): void => {};
-  Object.assign(replica, { afterPendingWrites: (task: typeof onApplied) => Boolean((onApplied = task)) });
+  replica.afterPendingWrites = (task) => {
+    onApplied = task;
+    return true;
+  };
   const isExhaustedBy = (...words: string[]): boolean => {
     const args = encodeCall(words);
     reservations.add({ command: commandOf(args), args, db: 0 } as Request);
