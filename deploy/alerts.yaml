@@ -128,7 +128,8 @@ groups:
         expr: kvorum_database_almost_full == 1
         for: 5m
         labels: { severity: warning }
-        annotations: { summary: "Database {{ $labels.db }} on {{ $labels.instance }} is above 90 % of its limit" }
+        annotations:
+          { summary: "Database {{ $labels.db }} on {{ $labels.instance }} is above 90 % of its limit" }
       - alert: KvorumCutsClientsOff
         expr: rate(kvorum_connections_ended_total[5m]) > 0
         for: 5m
