@@ -8,7 +8,6 @@ import { join, sep } from "node:path";
 export const slowLists: Readonly<Record<string, readonly string[]>> = {
   ci: [
     // Access
-    "test/differential/database-permissions.",
     "test/differential/key-permissions.",
     "test/etcd/access.",
     "test/http/dashboard-api.",

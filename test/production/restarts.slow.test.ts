@@ -19,7 +19,9 @@ const pauseMs = 20;
 
 test("no request of the seven uses fails beside a cache burst and a full database, during a rolling restart and after a leader kill", async (t) => {
   await using cluster = new PageCluster();
-  const yaml = `${configuration}  - ${tenantDatabase} 2mb noeviction\nrest-listen: 10.0.0.1:8079\n${limit}\n`;
+  // The status would warn of limits above maxmemory.
+  const scaled = configuration.replaceAll(/\d+mb/g, "16mb");
+  const yaml = `${scaled}  - ${tenantDatabase} 2mb noeviction\nrest-listen: 10.0.0.1:8079\n${limit}\n`;
   await cluster.start(yaml);
   const at = (port: number): string[] => members.map((n) => cluster.local(`10.0.0.${n}:${port}`));
   const ca = readFileSync(join(cluster.folder.path, "tls/ca.crt"));
