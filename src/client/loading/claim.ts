@@ -9,7 +9,7 @@ import type { Coordinator } from "../coordination/keys.ts";
  * Tells other clients that the value of a key is being loaded. It is a plain key in the same slot, because a lock
  * would not work in a sharded database, and its waiters would enable the history.
  *
- * Its text is "GENERATION HOLDER". A client that takes over an overdue claim keeps the generation, and any loader of
+ * A claim is "GENERATION HOLDER". A client that takes over an overdue claim keeps the generation, and any loader of
  * the current generation may store its value. Otherwise loaders that block their event loop would keep displacing each
  * other. A loader may also store its value if there is no claim, because a full cache often evicts claims first.
  */

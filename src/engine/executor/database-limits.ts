@@ -78,7 +78,9 @@ function trimmedBytes({ keyspace, command, args }: Execution, entries: number): 
 /** Replies with an error and returns true if the selected database cannot take another `bytes`. */
 export function refusesGrowth(x: Execution, bytes: number): boolean {
   const { databases } = x.state.growthLimit;
-  return databases.isOn && !databases.fits(x.db, bytes) && !reject(x, x.db);
+  if (!databases.isOn || databases.fits(x.db, bytes)) return false;
+  reject(x, x.db);
+  return true;
 }
 
 /** Counts the record `source`, which COPY or MOVE is about to store in `target`. Rejects the command if it does not fit. */

@@ -54,7 +54,7 @@ export function runScript(x: Execution, { name, keys, argv, mayWrite, allowsFull
     out.error(overDatabaseLimit(x.db));
     return;
   }
-  // This counts as the first write, after which a script may add data to a full database.
+  // The flag allow-oom counts as a first write, after which a script may add data to a full database.
   if (!isRead && allowsFullMemory === true) databases.add(x.db, 0);
   client.isMemoryFull = isFull && allowsFullMemory !== true;
   if (isLimited) client.unmeasuredBytes = requestGrowth(x.args);

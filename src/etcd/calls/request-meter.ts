@@ -19,7 +19,7 @@ export class RequestMeter extends CommandObserver {
   /** Whether the request that is answered next has been executed, and for how long. */
   #isExecuted = false;
   #spentMs = 0;
-  /** Its keys and size, while HOTKEYS is tracking. */
+  /** The keys and size of the request, while HOTKEYS is tracking. */
   #request: { readonly keys: readonly Buffer[]; readonly bytes: number } | undefined;
 
   constructor(server: Pick<ServerContext, "parts" | "stats">) {

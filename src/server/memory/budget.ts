@@ -38,7 +38,7 @@ export interface Budget {
 export interface DatabaseMemory {
   readonly db: number;
   readonly usedBytes: number;
-  /** Its own limit, or `etcd-quota` if that is lower in a reserved etcd database; 0 if it has none. */
+  /** The limit of the database, or `etcd-quota` if that is lower in a reserved etcd database; 0 if it has none. */
   readonly limitBytes: number;
   readonly policy: string;
   readonly evictedKeys: number;

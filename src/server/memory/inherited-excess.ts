@@ -6,7 +6,7 @@ export class InheritedExcess {
   bytes = 0;
   #limitBytes = 0;
 
-  /** Records the current excess over the limit. With `restarts`, the next call begins anew. */
+  /** Records the current excess over the limit. With `restarts`, this call and the next discard the earlier minimum. */
   update(limitBytes: number, excessBytes: number, restarts: boolean): void {
     const isNew = restarts || limitBytes !== this.#limitBytes;
     this.bytes = isNew ? excessBytes : Math.min(this.bytes, excessBytes);

@@ -55,7 +55,7 @@ export const confirmationRows: ReadonlyMap<Setting, string> = new Map(
  * leader's own `maxmemory-policy` disagrees with the stored one.
  */
 const leaderEvictsRow = "leader-evicts";
-/** The same for `maxmemory-databases`: the row has the leader's value. */
+/** The row in which the leader reports its `maxmemory-databases`, if the stored value differs. */
 const leaderDatabasesRow = "leader maxmemory-databases";
 
 /**

@@ -15,7 +15,7 @@ export interface ProposedSplit extends Cut {
   /** The number and the machines of the new shard. */
   readonly shard: number;
   readonly machines: readonly string[];
-  /** Those of the machines that have no running supervisor. They prevent the split. */
+  /** The machines of the new shard that have no running supervisor, and so prevent the split. */
   readonly absent: readonly string[];
   /** The machines that have a read replica of the parent, and would get no member of the new shard. */
   readonly replicas: readonly string[];
