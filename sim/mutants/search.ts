@@ -28,7 +28,7 @@ export const search: readonly Mutant[] = [
     bug: "A query returns the documents that the build of its index has reached so far.",
     rule,
     foundBy: ["simulator"],
-    file: "engine/state/indexes/indexes.js",
+    file: "engine/indexes/indexes.js",
     right: "if (index.marks.count > 0 || !index.isBuilt)",
     wrong: "if (index.marks.count > 0)",
     also: { right: "index.marks.count === 0 && index.isBuilt", wrong: "index.marks.count === 0" },

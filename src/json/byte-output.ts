@@ -1,6 +1,6 @@
 import { allocateBuffer } from "../base/memory/allocations.ts";
+import { Meter } from "../base/meter.ts";
 import { copyBytes } from "../base/words.ts";
-import { Meter } from "./meter.ts";
 
 /** A growing buffer that one command after another reuses. Growth leaves the previous `bytes` readable. */
 export abstract class ByteOutput {

@@ -1,6 +1,6 @@
+import type { Meter } from "../base/meter.ts";
 import { stepsPerValue } from "./costs.ts";
 import { MemberIndex } from "./member-index.ts";
-import type { Meter } from "./meter.ts";
 import { countOf, endOf, isContainer, isNumber, payloadOf, typeAt } from "./node.ts";
 import { numberAt } from "./numbers.ts";
 

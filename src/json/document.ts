@@ -1,6 +1,6 @@
+import { Meter } from "../base/meter.ts";
 import { readU32, writeU32 } from "../base/numbers.ts";
 import { Builder } from "./builder.ts";
-import { Meter } from "./meter.ts";
 import { endOf } from "./node.ts";
 import { parseJson } from "./parse.ts";
 import { Printer, textBytesOf } from "./print.ts";

@@ -1,5 +1,5 @@
+import type { Meter } from "../base/meter.ts";
 import { stepsPerAllocation, stepsPerSortedRow } from "./costs.ts";
-import type { Meter } from "./meter.ts";
 
 /** A reusable list of 32-bit integers outside the JavaScript heap. */
 export class IntList {

@@ -1,5 +1,5 @@
+import type { Meter } from "../base/meter.ts";
 import { stepsPerAllocation, stepsPerNameByte, stepsPerValue } from "./costs.ts";
-import type { Meter } from "./meter.ts";
 import { countOf, endOf, payloadOf } from "./node.ts";
 
 /**

@@ -1,5 +1,5 @@
+import type { Meter } from "../base/meter.ts";
 import { stepsPerNameByte, stepsPerSkip } from "./costs.ts";
-import type { Meter } from "./meter.ts";
 
 /**
  * The stored form of a JSON value, called a node. It is identified by its offset in a buffer, and begins with a tag:

@@ -1,8 +1,8 @@
 import { KvorumError } from "../base/errors.ts";
 import { type Int64, int64Max, parseInt64, toInt64 } from "../base/int64.ts";
+import type { Meter } from "../base/meter.ts";
 import type { Builder } from "./builder.ts";
 import { stepsPerConversion } from "./costs.ts";
-import type { Meter } from "./meter.ts";
 import { endOf, tags, typeAt } from "./node.ts";
 
 /** A number of this many digits is exact in a double. */

@@ -1,9 +1,9 @@
+import type { Meter } from "../base/meter.ts";
 import { copyBytes } from "../base/words.ts";
 import { needsEscape } from "./builder.ts";
 import { ByteOutput } from "./byte-output.ts";
 import { CLOSE_BRACE, CLOSE_BRACKET, COLON, COMMA, OPEN_BRACE, OPEN_BRACKET, QUOTE } from "./characters.ts";
 import { stepsPerPrintedByte, stepsPerSkip, stepsPerValue } from "./costs.ts";
-import type { Meter } from "./meter.ts";
 import { endOf, formAt, forms, isContainer, payloadOf, tags, typeAt } from "./node.ts";
 
 /** The strings of the options INDENT, NEWLINE and SPACE of JSON.GET. */

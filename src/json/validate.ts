@@ -1,6 +1,6 @@
 import { limits } from "../base/limits.ts";
+import { Meter } from "../base/meter.ts";
 import { documentHeadBytes, textBytesAt } from "./document.ts";
-import { Meter } from "./meter.ts";
 import {
   countOf,
   endOf,

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { BROKEN, COMMAND, PARTIAL, TOO_LARGE } from "./request-decoder.ts";
-import { TextDecoder, textReply } from "./text.ts";
+import { TextRequestDecoder, textReply } from "./text.ts";
 
 /** Decodes the first line and describes the result as text. */
-function decode(text: string, decoder: TextDecoder = new TextDecoder()): string {
+function decode(text: string, decoder: TextRequestDecoder = new TextRequestDecoder()): string {
   const bytes = Buffer.from(text, "latin1");
   const found = decoder.next(bytes, 0, bytes.length);
   if (found === PARTIAL) return `partial, keep from ${decoder.position}`;
@@ -29,7 +29,7 @@ test("a line is translated to the equivalent command", () => {
 });
 
 test("the RESP form of a line is a command that the RESP decoder accepts", () => {
-  const decoder = new TextDecoder();
+  const decoder = new TextRequestDecoder();
   decode("SET k some value\n", decoder);
   const { args } = decoder;
   assert.equal(
@@ -52,7 +52,7 @@ test("an error is reported, and the next line is decoded", () => {
 });
 
 test("an unterminated line is buffered, and an overlong one is discarded as it arrives", () => {
-  const decoder = new TextDecoder();
+  const decoder = new TextRequestDecoder();
   assert.equal(decode("SET a b", decoder), "partial, keep from 0");
   assert.equal(decode("x".repeat(70_000), decoder), "partial, keep from 70000");
   assert.equal(decode("x".repeat(70_000), decoder), "partial, keep from 70000");

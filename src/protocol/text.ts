@@ -12,7 +12,7 @@ import { writeText } from "./text-bytes.ts";
  *     DELETE key, DEL key            OK | NOT_FOUND
  *     anything invalid               ERROR reason
  *
- * TextDecoder converts a line to the equivalent RESP command, and `textReply` converts the reply to a line.
+ * TextRequestDecoder converts a line to the equivalent RESP command, and `textReply` converts the reply to a line.
  */
 export type TextVerb =
   "GET" | "SET" | "DELETE" | "AUTH" | "PING" | "WHO_IS_LEADER" | "STATUS" | "HELP" | "QUIT";
@@ -22,7 +22,7 @@ export const textCommandNames: readonly string[] =
   "GET SET DELETE DEL AUTH PING WHO_IS_LEADER STATUS HELP QUIT".split(" ");
 
 /** Parses text protocol lines into commands. It returns the same result codes as RequestDecoder. */
-export class TextDecoder {
+export class TextRequestDecoder {
   /** The equivalent RESP command. Only set for GET, SET, DELETE and AUTH. */
   readonly args: Arguments = new Arguments();
   position = 0;

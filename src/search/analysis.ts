@@ -1,11 +1,11 @@
 import { limits } from "../base/limits.ts";
-import type { Meter } from "../json/meter.ts";
+import type { Meter } from "../base/meter.ts";
 import type { Document, Values } from "./document.ts";
 import { SearchError } from "./errors.ts";
 import type { Field, Schema } from "./schema.ts";
 import { foldCase } from "./text/case.ts";
 import { tagsOf } from "./text/tags.ts";
-import { wordsOf } from "./text/words.ts";
+import { splitWords } from "./text/words.ts";
 import { readValues } from "./values.ts";
 
 /** What an index stores of one document. The arrays are indexed by field ID. */
@@ -61,7 +61,7 @@ export function analyze(schema: Schema, document: Document, meter: Meter): Analy
 
 function tokensOf(text: string, field: Field, { stopWords }: Schema): string[] {
   if (field.type === "TAG") return tagsOf(text, field);
-  return text === "" && field.indexesEmpty ? [""] : wordsOf(text, stopWords);
+  return text === "" && field.indexesEmpty ? [""] : splitWords(text, stopWords);
 }
 
 function hasTooManyTerms(tokens: Analysis["tokens"]): boolean {

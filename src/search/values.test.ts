@@ -5,7 +5,7 @@ import { blob, fieldOf, hashOf, jsonOf, utf8 } from "../../test/support/search/f
 import { firstSeed } from "../../test/support/seed.ts";
 import { testSize } from "../../test/support/test-size.ts";
 import { lowerLimits } from "../../test/support/with-limits.ts";
-import { Meter } from "../json/meter.ts";
+import { Meter } from "../base/meter.ts";
 import type { Document } from "./document.ts";
 import { SearchError } from "./errors.ts";
 import { readValues } from "./values.ts";

@@ -1,9 +1,9 @@
 import { KvorumError } from "../base/errors.ts";
 import { limits } from "../base/limits.ts";
 import { parseDouble, parseTextDouble } from "../base/math/parse-double.ts";
+import { Meter, type MeterLimits } from "../base/meter.ts";
 import { copyBytes } from "../base/words.ts";
 import { stepsPerAllocation, stepsPerConversion, stepsPerParsedByte, stepsPerValue } from "../json/costs.ts";
-import { type JsonLimits, Meter } from "../json/meter.ts";
 import { countOf, endOf, isNumber, payloadOf, tags, typeAt } from "../json/node.ts";
 import { numberAt } from "../json/numbers.ts";
 import { Selection } from "../json/path/selection.ts";
@@ -94,7 +94,7 @@ function readJsonField(field: Field, document: JsonDocument, total: Meter): Valu
   }
 }
 
-function fieldLimits(): JsonLimits {
+function fieldLimits(): MeterLimits {
   return {
     steps: limits.searchFieldWorkMax,
     matches: limits.searchValuesMax,

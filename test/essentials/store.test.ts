@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { COMMAND } from "../../src/protocol/request-decoder.ts";
-import { TextDecoder } from "../../src/protocol/text.ts";
+import { TextRequestDecoder } from "../../src/protocol/text.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 
@@ -48,7 +48,7 @@ test("overwrite", async () => {
 
 /** The verb of a line, and the arguments of the command that it becomes. */
 function parse(line: string): string[] {
-  const decoder = new TextDecoder();
+  const decoder = new TextRequestDecoder();
   const bytes = Buffer.from(`${line}\n`);
   assert.equal(decoder.next(bytes, 0, bytes.length), COMMAND, decoder.error);
   const { args, verb } = decoder;

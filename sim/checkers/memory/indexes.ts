@@ -1,8 +1,8 @@
 import type { Content } from "../../../src/engine/indexes/content.ts";
+import type { Indexes } from "../../../src/engine/indexes/indexes.ts";
 import type { NamedRecords } from "../../../src/engine/indexes/named-records.ts";
 import type { SearchIndex } from "../../../src/engine/indexes/search-index.ts";
 import { heapBytesOf } from "../../../src/engine/state/indexes/definitions.ts";
-import type { Indexes } from "../../../src/engine/state/indexes/indexes.ts";
 import { wasteBytesMin } from "../../../src/engine/storage/memory/waste.ts";
 import { privateField } from "../census.ts";
 import { bytesOfIndex, type Recount, recountArena, recountSideTree, sum } from "./arenas.ts";

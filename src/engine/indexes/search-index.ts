@@ -1,5 +1,5 @@
 import { limits } from "../../base/limits.ts";
-import { Meter } from "../../json/meter.ts";
+import { Meter } from "../../base/meter.ts";
 import { isStagingName } from "../../protocol/staging-name.ts";
 import { type Analysis, analyze } from "../../search/analysis.ts";
 import { SearchError } from "../../search/errors.ts";

@@ -1,3 +1,4 @@
+import type { Indexes } from "../indexes/indexes.ts";
 import { hasExpired } from "../storage/keys/apply-context.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
 import type { KeyObserver } from "../storage/keys/shared.ts";
@@ -14,7 +15,6 @@ import { kindOf, kinds, typeOf } from "../storage/trees/head.ts";
 import { Span } from "../storage/trees/item.ts";
 import type { Changes } from "./changes.ts";
 import type { History } from "./history/history.ts";
-import type { Indexes } from "./indexes/indexes.ts";
 import type { Leases } from "./leases.ts";
 import type { Returns } from "./returns/returns.ts";
 import type { ShardState } from "./shard/shard-state.ts";

@@ -1,6 +1,7 @@
 import { assert } from "../../base/assert.ts";
 import { newerReleaseError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
+import { Indexes } from "../indexes/indexes.ts";
 import { limitsOf, type ReplicatedLimits } from "../replicated-limits.ts";
 import { Accesses } from "../storage/keys/accesses.ts";
 import type { ApplyContext } from "../storage/keys/apply-context.ts";
@@ -18,7 +19,7 @@ import { recordEtcdFlagStart } from "./eviction/unmarked-keys.ts";
 import { Expiry } from "./expiry.ts";
 import { History } from "./history/history.ts";
 import { RangeCountCache } from "./history/range-count-cache.ts";
-import { Indexes } from "./indexes/indexes.ts";
+import { Definitions } from "./indexes/definitions.ts";
 import { Leases } from "./leases.ts";
 import { type LongArgument, LongArguments } from "./long-arguments/long-arguments.ts";
 import { Returns } from "./returns/returns.ts";
@@ -107,7 +108,8 @@ export class State {
   /** Function libraries, for FCALL. */
   readonly functions: Functions;
   readonly users: Users;
-  /** Search indexes. Only their definitions are replicated. */
+  readonly indexDefinitions: Definitions;
+  /** Local: the content of the search indexes. */
   readonly indexes: Indexes;
   /** The slots that this shard owns. */
   readonly shard: ShardState;
@@ -166,6 +168,7 @@ export class State {
     this.settings = new StoredSettings(this.tables, this);
     this.functions = new Functions(this.tables, this);
     this.users = new Users(this.tables, this.settings);
+    this.indexDefinitions = new Definitions(this.tables);
     this.indexes = new Indexes(this);
     this.shard = new ShardState(this.tables, () => this.keyspaces[0]!, this);
     this.sessions = new Sessions(context, this, (id) => {
@@ -515,7 +518,7 @@ export class State {
     this.growthLimit.reload();
     this.users.changes++;
     this.functions.reload();
-    this.indexes.definitions.reload();
+    this.indexDefinitions.reload();
     for (const keyspace of this.keyspaces) if (this.history.isKept(keyspace.db)) keyspace.orderKeys();
     this.settings.reload();
     this.shard.deferredExpiry.reload();

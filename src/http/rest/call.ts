@@ -1,8 +1,8 @@
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { copyToKeep } from "../../base/memory/allocations.ts";
+import { Meter } from "../../base/meter.ts";
 import { Builder } from "../../json/builder.ts";
-import { Meter } from "../../json/meter.ts";
 import { countOf, endOf, payloadOf, tags, typeAt } from "../../json/node.ts";
 import { parseJson } from "../../json/parse.ts";
 import { Arguments } from "../../protocol/arguments.ts";

@@ -1,9 +1,9 @@
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { noteAllocation } from "../../base/memory/allocations.ts";
+import type { Meter } from "../../base/meter.ts";
 import { Builder } from "../builder.ts";
 import { stepsPerAllocation, stepsPerPathByte } from "../costs.ts";
-import type { Meter } from "../meter.ts";
 import { endOf, payloadOf, typeAt } from "../node.ts";
 import { writeNumberText } from "../numbers.ts";
 import { compileRegex } from "../regex/regex.ts";

@@ -1,5 +1,5 @@
+import type { Meter } from "../../base/meter.ts";
 import { QUESTION_MARK } from "../characters.ts";
-import type { Meter } from "../meter.ts";
 import { parsePath } from "./parse-path.ts";
 import type { Path } from "./path.ts";
 

@@ -1,7 +1,7 @@
+import { Meter } from "../../base/meter.ts";
 import { compare, isEqual } from "../compare.ts";
 import { stepsPerSelector, stepsPerSkip, stepsPerValue } from "../costs.ts";
 import { IntList } from "../int-list.ts";
-import { Meter } from "../meter.ts";
 import { countOf, endOf, findMember, isContainer, payloadOf, skip, typeAt } from "../node.ts";
 import { compileRegex, type Regex } from "../regex/regex.ts";
 import type { Comparison, Filter, Segment, Selector, Term } from "./path.ts";

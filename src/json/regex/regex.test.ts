@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { Prng } from "../../../sim/prng.ts";
 import { testSize } from "../../../test/support/test-size.ts";
 import { limits } from "../../base/limits.ts";
-import { Meter } from "../meter.ts";
+import { Meter } from "../../base/meter.ts";
 import { compileRegex, type Regex } from "./regex.ts";
 
 // Patterns and texts are surrounded by other bytes, which must not be read.

@@ -1,7 +1,7 @@
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { noteAllocation } from "../../base/memory/allocations.ts";
-import type { Meter } from "../meter.ts";
+import type { Meter } from "../../base/meter.ts";
 import type { CharacterSet } from "./character-set.ts";
 import { type Assertion, parsePattern, type Tree, textStart } from "./syntax.ts";
 

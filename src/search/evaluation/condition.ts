@@ -1,4 +1,4 @@
-import type { Meter } from "../../json/meter.ts";
+import type { Meter } from "../../base/meter.ts";
 import type { IndexReader, Visit } from "./reader.ts";
 
 /** A part of a query, bound to an index. It can both list candidates and test a single document. */

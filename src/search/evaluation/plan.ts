@@ -1,7 +1,7 @@
 import type { Circle, Distance, Pattern, Query } from "../query.ts";
 import type { Field, Schema, TagField, TextField } from "../schema.ts";
 import { stemOf } from "../text/stem.ts";
-import { wordsOf } from "../text/words.ts";
+import { splitWords } from "../text/words.ts";
 import { readValues } from "../values.ts";
 import { distanceFrom } from "../vectors/distance.ts";
 import {
@@ -123,7 +123,7 @@ export class Planner {
     const terms = words.map((word) => new TermCondition(this.#context, scope, word));
     const hasPhrase = (text: string): boolean => {
       meter.spend(text.length * stepsPerTextByte);
-      const all = wordsOf(text, this.#schema.stopWords);
+      const all = splitWords(text, this.#schema.stopWords);
       for (let start = 0; start + words.length <= all.length; start++) {
         let equal = 0;
         while (equal < words.length && all[start + equal] === words[equal]) equal++;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { blob, hashOf, jsonOf, schemaOf } from "../../../test/support/search/fixtures.ts";
-import { type JsonLimits, Meter } from "../../json/meter.ts";
+import { Meter, type MeterLimits } from "../../base/meter.ts";
 import type { Reply } from "../../protocol/reply.ts";
 import { PARTIAL, REPLY, ReplyDecoder } from "../../protocol/reply-decoder.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
@@ -107,7 +107,7 @@ test("RETURN gives the first match of a JSON path, and omits null", () => {
 
 test("the size and the work of a reply are limited", () => {
   const text = "x".repeat(1_000);
-  const limited = (other: Partial<JsonLimits>): Meter => new Meter({ ...new Meter().limits, ...other });
+  const limited = (other: Partial<MeterLimits>): Meter => new Meter({ ...new Meter().limits, ...other });
   for (const document of [hashOf({ t: text }), jsonOf(`"${text}"`)]) {
     search(document, "*", "", 3, limited({ outputBytes: 1_200, steps: 5_000 }));
     assert.throws(() => search(document, "*", "", 3, limited({ outputBytes: 1_050 })), /LIMIT or RETURN/);

@@ -1,6 +1,6 @@
 import { formatDigits, formatDouble } from "../../base/math/double.ts";
+import type { Meter } from "../../base/meter.ts";
 import { stepsPerConversion } from "../../json/costs.ts";
-import type { Meter } from "../../json/meter.ts";
 import { endOf, payloadOf, tags, typeAt } from "../../json/node.ts";
 import { numberAt } from "../../json/numbers.ts";
 import { Selection } from "../../json/path/selection.ts";

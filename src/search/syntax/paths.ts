@@ -1,6 +1,6 @@
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
-import { Meter } from "../../json/meter.ts";
+import { Meter } from "../../base/meter.ts";
 import type { Path } from "../../json/path/path.ts";
 import { cachedPath } from "../../json/path/path-cache.ts";
 import { SearchError } from "../errors.ts";

@@ -7,14 +7,14 @@ import { foldCase } from "./case.ts";
 import { matcherOf } from "./patterns.ts";
 import { stemOf } from "./stem.ts";
 import { tagsOf } from "./tags.ts";
-import { defaultStopWords, isSeparator, wordsOf } from "./words.ts";
+import { defaultStopWords, isSeparator, splitWords } from "./words.ts";
 
 test("spaces, control characters and punctuation separate words, but not underscores or other bytes", () => {
   const punctuation = " !\"#$%&'()*+,-./:;<=>?@[]^`{|}~\x7f";
   for (let code = 0; code < 256; code++) {
     const character = String.fromCharCode(code);
     assert.equal(isSeparator(code), code < 32 || punctuation.includes(character), `${code}`);
-    assert.equal(wordsOf(`x${character}y`, defaultStopWords).length, isSeparator(code) ? 2 : 1, `${code}`);
+    assert.equal(splitWords(`x${character}y`, defaultStopWords).length, isSeparator(code) ? 2 : 1, `${code}`);
   }
 });
 
@@ -27,8 +27,8 @@ test("words are folded and unescaped, and stop words are dropped", () => {
     ["x \\", ["x"]],
     [utf8("ZOË à 東京"), ["zoë", "à", "東京"].map(utf8)],
   ];
-  for (const [text, words] of cases) assert.deepEqual(wordsOf(text, defaultStopWords), words);
-  assert.deepEqual(wordsOf("the End", new Set(["end"])), ["the"]);
+  for (const [text, words] of cases) assert.deepEqual(splitWords(text, defaultStopWords), words);
+  assert.deepEqual(splitWords("the End", new Set(["end"])), ["the"]);
   assert.equal(defaultStopWords.size, 33);
 });
 
@@ -112,5 +112,5 @@ test("a fuzzy pattern matches by the Levenshtein distance of characters, but no 
 });
 
 test("a character is folded even if each of its bytes is escaped", () => {
-  assert.deepEqual(wordsOf("\\\xc3\\\x89T", new Set()), ["\xc3\xa9t"]);
+  assert.deepEqual(splitWords("\\\xc3\\\x89T", new Set()), ["\xc3\xa9t"]);
 });

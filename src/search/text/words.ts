@@ -19,7 +19,7 @@ export function isSeparator(code: number): boolean {
 }
 
 /** Splits text into words in lower case, without stop words. A backslash makes the next byte a part of the word. */
-export function wordsOf(text: string, stopWords: ReadonlySet<string>): string[] {
+export function splitWords(text: string, stopWords: ReadonlySet<string>): string[] {
   const folded = foldCase(text);
   const { length } = folded;
   const words: string[] = [];

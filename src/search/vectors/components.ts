@@ -1,7 +1,7 @@
 import { parseShortDecimal } from "../../base/math/parse-double.ts";
+import type { Meter } from "../../base/meter.ts";
 import { viewOf } from "../../base/words.ts";
 import { MINUS, POINT } from "../../json/characters.ts";
-import type { Meter } from "../../json/meter.ts";
 import { endOf, isNumber, payloadOf } from "../../json/node.ts";
 import { numberAt } from "../../json/numbers.ts";
 

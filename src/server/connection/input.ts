@@ -2,7 +2,7 @@ import type { BufferPool } from "../../base/memory/buffer-pool.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Protocol } from "../../protocol/protocol-detector.ts";
 import { RequestDecoder } from "../../protocol/request-decoder.ts";
-import { TextDecoder } from "../../protocol/text.ts";
+import { TextRequestDecoder } from "../../protocol/text.ts";
 import { InputBuffer } from "./input-buffer.ts";
 import { BufferingDetector } from "./protocol-detector.ts";
 
@@ -16,7 +16,7 @@ export interface InputParts {
   /** Whether the client still has to authenticate. */
   readonly isUnauthenticated: () => boolean;
   /** Called when the client turns out to use kvorum's line-based text protocol rather than Redis'. */
-  readonly onText: (decoder: TextDecoder) => void;
+  readonly onText: (decoder: TextRequestDecoder) => void;
   /** Called for a PING before the protocol is known: both protocols answer it with the same bytes. */
   readonly onPing: () => void;
   /** Called when the protocol is decided without new input, so that the buffered lines can be executed. */
@@ -27,7 +27,7 @@ export interface InputParts {
 export class Input {
   readonly kept: InputBuffer;
   /** Undefined until the client's protocol is known. */
-  decoder: RequestDecoder | TextDecoder | undefined;
+  decoder: RequestDecoder | TextRequestDecoder | undefined;
   readonly #parts: InputParts;
   /** Detects the protocol of a connection that does not start with `*`, the first byte of a RESP command. */
   #detector: BufferingDetector | undefined;
@@ -102,7 +102,7 @@ export class Input {
       this.decoder = new RequestDecoder(this.#parts.isUnauthenticated);
       return;
     }
-    const decoder = new TextDecoder();
+    const decoder = new TextRequestDecoder();
     this.decoder = decoder;
     this.#parts.onText(decoder);
   }

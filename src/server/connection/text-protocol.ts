@@ -1,6 +1,6 @@
 import { encodeArguments } from "../../engine/executor/transaction.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
-import { type TextDecoder, type TextVerb, textLine, textReply } from "../../protocol/text.ts";
+import { type TextRequestDecoder, type TextVerb, textLine, textReply } from "../../protocol/text.ts";
 import { forwardsWrites, leaderAddress, statusLine } from "../cluster/node-status.ts";
 import type { Connection } from "./connection.ts";
 import { dispatch } from "./dispatch.ts";
@@ -20,7 +20,7 @@ QUIT                       closes the connection`;
  */
 export class TextProtocol {
   readonly #connection: Connection;
-  readonly #decoder: TextDecoder;
+  readonly #decoder: TextRequestDecoder;
   /** Offset in the connection's reply buffer (`out`) of the RESP reply to translate next. */
   #replyOffset = 0;
   /**
@@ -31,7 +31,7 @@ export class TextProtocol {
   #isTranslating = false;
   #hasHadLine = false;
 
-  constructor(connection: Connection, decoder: TextDecoder) {
+  constructor(connection: Connection, decoder: TextRequestDecoder) {
     this.#connection = connection;
     this.#decoder = decoder;
   }

@@ -1,4 +1,4 @@
-import type { Room } from "../../engine/state/indexes/indexes.ts";
+import type { Room } from "../../engine/indexes/indexes.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Replica } from "../../replica/contract.ts";
 import type { MemoryLimit } from "./limit.ts";

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
+import { Meter } from "../../../src/base/meter.ts";
 import type { State } from "../../../src/engine/state/state.ts";
-import { Meter } from "../../../src/json/meter.ts";
 import type { Reply } from "../../../src/protocol/reply.ts";
 import { ReplyWriter } from "../../../src/protocol/reply-writer.ts";
 import type { Request } from "../../../src/search/query.ts";

@@ -6,7 +6,7 @@ import { foldCase } from "../../../src/search/text/case.ts";
 import { matcherOf } from "../../../src/search/text/patterns.ts";
 import { stemOf } from "../../../src/search/text/stem.ts";
 import { tagsOf } from "../../../src/search/text/tags.ts";
-import { wordsOf } from "../../../src/search/text/words.ts";
+import { splitWords } from "../../../src/search/text/words.ts";
 import { readValues } from "../../../src/search/values.ts";
 import { distanceFrom, storedVectors } from "../../../src/search/vectors/distance.ts";
 import type { StoredDocument } from "./documents.ts";
@@ -208,7 +208,7 @@ function rowOf({ fields, stopWords }: Schema, stored: StoredDocument): Row | und
   }
   const words = fields.map(({ id, type, isIndexed, indexesEmpty }) =>
     (type === "TEXT" && isIndexed ? (values[id]?.texts ?? []) : []).map((text) =>
-      text === "" && indexesEmpty ? [""] : wordsOf(text, stopWords),
+      text === "" && indexesEmpty ? [""] : splitWords(text, stopWords),
     ),
   );
   return { stored, values, words };

@@ -18,8 +18,8 @@ export const undetected: Readonly<Record<string, string>> = {
   "engine/indexes/search-index.ts: stepsPerToken = 700": onlyIndexing,
   "engine/indexes/search-index.ts: stepsPerFailure = 5000": onlyIndexing,
   "engine/indexes/search-index.ts: largeSteps = 1000000": onlyIndexing,
-  "engine/state/indexes/indexes.ts: stepsPerMark = 20000": onlyIndexing,
-  "engine/state/indexes/indexes.ts: stepsPerWrittenByte = 1000": onlyIndexing,
+  "engine/indexes/indexes.ts: stepsPerMark = 20000": onlyIndexing,
+  "engine/indexes/indexes.ts: stepsPerWrittenByte = 1000": onlyIndexing,
   "engine/scripts/pubsub-commands.ts: state.budget.charge(stepsPerMessage + 2 * args.to) = 2":
     "It counts toward `limits.transactionWriteWorkMax`, which a script reaches only with gigabytes of messages.",
   "lua/library/load.ts: spendExtra(budget.rules.hasCalibratedCosts ? 60 * length : 20 * Math.max(length - 5 * textLength, 0)) (2) = 20":

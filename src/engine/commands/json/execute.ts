@@ -1,9 +1,9 @@
 import { KvorumError } from "../../../base/errors.ts";
 import { limits } from "../../../base/limits.ts";
+import { Meter } from "../../../base/meter.ts";
 import { Builder } from "../../../json/builder.ts";
 import { Edit } from "../../../json/edit.ts";
 import { IntList } from "../../../json/int-list.ts";
-import { Meter } from "../../../json/meter.ts";
 import { Selection } from "../../../json/path/selection.ts";
 import { Printer } from "../../../json/print.ts";
 import { stepsPerReplyElement, stepsPerThrow } from "../../costs.ts";

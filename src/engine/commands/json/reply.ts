@@ -1,6 +1,6 @@
 import { int64Max } from "../../../base/int64.ts";
+import type { Meter } from "../../../base/meter.ts";
 import { stepsPerConversion } from "../../../json/costs.ts";
-import type { Meter } from "../../../json/meter.ts";
 import { countOf, endOf, payloadOf, tags, typeAt } from "../../../json/node.ts";
 import { numberAt } from "../../../json/numbers.ts";
 import type { Execution } from "../../executor/execution.ts";

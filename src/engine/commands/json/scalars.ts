@@ -1,5 +1,5 @@
 import { KvorumError } from "../../../base/errors.ts";
-import { Meter } from "../../../json/meter.ts";
+import { Meter } from "../../../base/meter.ts";
 import { endOf, formAt, forms, isNumber, payloadOf, tags, typeAt } from "../../../json/node.ts";
 import { writeResult } from "../../../json/numbers.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";

@@ -206,10 +206,10 @@ function flushdb(x: Execution): void {
 
 /** Flushing database 0 drops all search indexes, even if it has no keys, as in Redis. */
 function finishFlush(x: Execution, hasDatabase0: boolean): void {
-  const { changes, indexes } = x.state;
+  const { changes, indexDefinitions } = x.state;
   if (!x.changed) changes.onEmptyFlush?.();
-  for (const { name } of hasDatabase0 ? indexes.all : []) {
-    indexes.definitions.remove(name);
+  for (const { name } of hasDatabase0 ? indexDefinitions.all : []) {
+    indexDefinitions.remove(name);
     x.work += stepsPerChange;
     x.changed = true;
   }

@@ -1,5 +1,5 @@
 import { limits } from "../../../base/limits.ts";
-import { Meter } from "../../../json/meter.ts";
+import { Meter } from "../../../base/meter.ts";
 import { readFields } from "../../../search/analysis.ts";
 import { indexExists, SearchError } from "../../../search/errors.ts";
 import type { Schema } from "../../../search/schema.ts";
@@ -16,9 +16,10 @@ import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import type { Budget, Steps } from "../../executor/long/budget.ts";
 import { runJob } from "../../executor/long/runner.ts";
+import type { IndexDefinition } from "../../indexes/definition.ts";
 import { isCovered, openDocument } from "../../indexes/key-documents.ts";
 import { KeyQueue } from "../../indexes/key-queue.ts";
-import { heapBytesOf, type IndexDefinition } from "../../state/indexes/definitions.ts";
+import { heapBytesOf } from "../../state/indexes/definitions.ts";
 import { readKeyOf } from "../../storage/memory/record-key.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { introducedIn } from "../../version.ts";
@@ -37,7 +38,7 @@ export const indexDefinitionCommands: EngineCommands = {
 
 function create(x: Execution): void {
   const { args, state, out } = x;
-  const { definitions } = state.indexes;
+  const definitions = state.indexDefinitions;
   if (x.db !== 0) out.error("Cannot create index on db != 0");
   else if (state.shard.isActive) out.error(needsOneShard);
   else if (findIndex(x) !== undefined) out.error(indexExists);
@@ -99,7 +100,7 @@ function drop(x: Execution): void {
 }
 
 function finishDrop(x: Execution, { name }: IndexDefinition): void {
-  x.state.indexes.definitions.remove(name);
+  x.state.indexDefinitions.remove(name);
   x.changed = true;
   x.out.ok();
 }

@@ -4,7 +4,7 @@ import { SearchError } from "../../../search/errors.ts";
 import { stepsPerThrow } from "../../costs.ts";
 import { refusesWork } from "../../executor/command-work.ts";
 import type { Execution } from "../../executor/execution.ts";
-import type { IndexDefinition } from "../../state/indexes/definitions.ts";
+import type { IndexDefinition } from "../../indexes/definition.ts";
 
 /** Calls `run`. If it throws SearchError or KvorumError, that error replaces what it has replied, and the result is undefined. */
 export function orReject<Result>(x: Execution, run: () => Result): Result | undefined {

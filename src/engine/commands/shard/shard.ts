@@ -119,7 +119,7 @@ function locate(x: Execution): void {
     const known = { lastTicket: Math.max(lastTicket, location.ticket), sessionFloor };
     shard.update({ ...known, last: location.first - 1, split: undefined, sweepAt: 0 });
     discardHistory(x.state);
-    for (const { name } of x.state.indexes.all) x.state.indexes.definitions.remove(name);
+    for (const { name } of x.state.indexes.all) x.state.indexDefinitions.remove(name);
   }
   finish(x, isValid);
 }

@@ -1,25 +1,14 @@
-import type { Schema } from "../../../search/schema.ts";
 import { parseSchema } from "../../../search/syntax/schema.ts";
+import type { DefinitionSource, IndexDefinition } from "../../indexes/definition.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { RowKey, readNumber } from "../tables/row-key.ts";
 import { Rows, type Tables, tables } from "../tables/tables.ts";
-
-/** The replicated part of an index. Its strings have one character per byte. */
-export interface IndexDefinition {
-  readonly name: string;
-  /** The arguments of FT.CREATE after the name. */
-  readonly words: readonly string[];
-  /** The revision that created the index, which distinguishes it from an earlier one of the same name. */
-  readonly revision: number;
-  readonly schema: Schema;
-}
 
 /**
  * The definitions of the search indexes, in a system table. The key of a row is the name. Its value is the revision, and
  * then each word after its length; all numbers have 6 bytes.
  */
-export class Definitions {
-  /** The names whose definitions may have changed. `Indexes` empties it. */
+export class Definitions implements DefinitionSource {
   readonly changed: Set<string> = new Set();
   /** The sum of `heapBytesOf`. */
   heapBytes = 0;
@@ -34,7 +23,6 @@ export class Definitions {
     return this.#byName.size;
   }
 
-  /** In the order of their names. */
   get all(): readonly IndexDefinition[] {
     return [...this.#byName.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
   }

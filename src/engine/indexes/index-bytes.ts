@@ -1,5 +1,5 @@
-import type { SearchIndex } from "../../indexes/search-index.ts";
-import { wasteBytesMin } from "../../storage/memory/waste.ts";
+import { wasteBytesMin } from "../storage/memory/waste.ts";
+import type { SearchIndex } from "./search-index.ts";
 
 /** The memory of all indexes, as running totals, because each write may need them. */
 export class IndexBytes {

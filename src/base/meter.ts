@@ -1,7 +1,7 @@
-import { KvorumError } from "../base/errors.ts";
-import { limits } from "../base/limits.ts";
+import { KvorumError } from "./errors.ts";
+import { limits } from "./limits.ts";
 
-export interface JsonLimits {
+export interface MeterLimits {
   /** Maximum steps (costs.ts). */
   readonly steps: number;
   /** Maximum number of values that a path selects, or that an edit changes. */
@@ -14,7 +14,7 @@ export interface JsonLimits {
   readonly advice?: string;
 }
 
-const widestLimits: JsonLimits = {
+const widestLimits: MeterLimits = {
   steps: Number.POSITIVE_INFINITY,
   matches: limits.jsonMatchesMax,
   documentBytes: limits.documentBytesMax,
@@ -24,10 +24,10 @@ const widestLimits: JsonLimits = {
 /** Counts the work of one command. Each method throws KvorumError with the code TOO_LARGE above its limit. */
 export class Meter {
   steps = 0;
-  readonly limits: JsonLimits;
+  readonly limits: MeterLimits;
 
-  constructor(jsonLimits: JsonLimits = widestLimits) {
-    this.limits = jsonLimits;
+  constructor(meterLimits: MeterLimits = widestLimits) {
+    this.limits = meterLimits;
   }
 
   spend(steps: number): void {

@@ -6,11 +6,11 @@ import {
   type EngineClient,
   newestClient,
   show,
-} from "../../../../test/support/engine/harness.ts";
-import { lowerLimits } from "../../../../test/support/with-limits.ts";
-import { ReplyWriter } from "../../../protocol/reply-writer.ts";
-import { SnapshotImage } from "../../snapshot/image.ts";
-import { heapBytesOf } from "./definitions.ts";
+} from "../../../test/support/engine/harness.ts";
+import { lowerLimits } from "../../../test/support/with-limits.ts";
+import { ReplyWriter } from "../../protocol/reply-writer.ts";
+import { SnapshotImage } from "../snapshot/image.ts";
+import { heapBytesOf } from "../state/indexes/definitions.ts";
 
 let c: EngineClient;
 
@@ -184,7 +184,7 @@ test("the number of indexes, their names and the heap of their definitions are l
     assert.equal(create("a"), "OK");
     assert.match(create("b"), /^-TOO_LARGE there may be 2 indexes/);
   }
-  const { definitions } = c.engine.indexes;
+  const definitions = c.engine.indexDefinitions;
   using _ = lowerLimits({
     searchDefinitionsHeapBytesMax: definitions.heapBytes + heapBytesOf(definitions.find("a")!),
   });

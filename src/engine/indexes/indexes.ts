@@ -1,20 +1,19 @@
-import { limits } from "../../../base/limits.ts";
-import type { IndexStatistics } from "../../../search/replies/info.ts";
-import { IndexPages, newSmallPages } from "../../indexes/index-pages.ts";
-import type { Memory } from "../../indexes/named-records.ts";
-import { PrefixTable } from "../../indexes/prefix-table.ts";
-import { SearchIndex } from "../../indexes/search-index.ts";
-import type { Keyspace } from "../../storage/keys/keyspace.ts";
-import type { Arena } from "../../storage/memory/arena.ts";
-import { readKeyOf } from "../../storage/memory/record-key.ts";
-import { Span } from "../../storage/trees/item.ts";
-import type { Tables } from "../tables/tables.ts";
-import { Definitions, type IndexDefinition } from "./definitions.ts";
+import { limits } from "../../base/limits.ts";
+import type { IndexStatistics } from "../../search/replies/info.ts";
+import type { Keyspace } from "../storage/keys/keyspace.ts";
+import type { Arena } from "../storage/memory/arena.ts";
+import { readKeyOf } from "../storage/memory/record-key.ts";
+import { Span } from "../storage/trees/item.ts";
+import type { DefinitionSource, IndexDefinition } from "./definition.ts";
 import { IndexBytes } from "./index-bytes.ts";
+import { IndexPages, newSmallPages } from "./index-pages.ts";
+import type { Memory } from "./named-records.ts";
+import { PrefixTable } from "./prefix-table.ts";
+import { SearchIndex } from "./search-index.ts";
 
 /** The part of the state that indexes use. */
 interface Host extends Omit<Memory, "hashKey"> {
-  readonly tables: Tables;
+  readonly indexDefinitions: DefinitionSource;
   readonly keyspaces: readonly Keyspace[];
 }
 
@@ -31,10 +30,9 @@ export type Readiness = "ready" | "behind" | "paused";
 
 /**
  * The search indexes of database 0. Only their definitions are replicated. Each member derives the content, and follows
- * changes of the definitions once they are committed, so a rollback never affects it. See ../../indexes/README.md.
+ * changes of the definitions once they are committed, so a rollback never affects it. See README.md.
  */
 export class Indexes {
-  readonly definitions: Definitions;
   /** The keyspace whose writes must be marked; undefined while there is no content. */
   keyspace: Keyspace | undefined = undefined;
   room: Room = { freeBytes: () => Number.POSITIVE_INFINITY, awaitsRelease: () => false };
@@ -43,6 +41,7 @@ export class Indexes {
   /** Set by a query that waits for the release of memory. Further slices are useless until other events have run. */
   isWaiting = false;
   readonly #host: Host;
+  readonly #definitions: DefinitionSource;
   readonly #smallPages: Arena;
   readonly #contents = new Map<string, { readonly revision: number; readonly index: SearchIndex }>();
   readonly #prefixes = new PrefixTable<SearchIndex>();
@@ -60,19 +59,19 @@ export class Indexes {
   constructor(host: Host) {
     this.#host = host;
     this.#smallPages = newSmallPages(host.pages);
-    this.definitions = new Definitions(host.tables);
+    this.#definitions = host.indexDefinitions;
   }
 
   get all(): readonly IndexDefinition[] {
-    return this.definitions.all;
+    return this.#definitions.all;
   }
 
   find(name: string): IndexDefinition | undefined {
-    return this.definitions.find(name);
+    return this.#definitions.find(name);
   }
 
   get residentBytes(): number {
-    return this.definitions.heapBytes + this.#bytes.resident + this.#freeSmallBytes;
+    return this.#definitions.heapBytes + this.#bytes.resident + this.#freeSmallBytes;
   }
 
   get gapBytes(): number {
@@ -110,7 +109,7 @@ export class Indexes {
       each[1].index.marks.usedBytes > most[1].index.marks.usedBytes ? each : most,
     );
     this.#discard(name);
-    this.definitions.changed.add(name);
+    this.#definitions.changed.add(name);
   }
 
   readonly #markIn = (index: SearchIndex, key: Span): void => {
@@ -161,7 +160,7 @@ export class Indexes {
    * again soon. Must not be called while a write is uncommitted.
    */
   maintain(steps: number): boolean {
-    if (this.keyspace === undefined && this.definitions.size === 0 && this.definitions.changed.size === 0)
+    if (this.keyspace === undefined && this.#definitions.size === 0 && this.#definitions.changed.size === 0)
       return false;
     this.#follow();
     // Scripts and COPY store more than their size.
@@ -265,7 +264,7 @@ export class Indexes {
 
   /** Creates and discards contents to match the definitions and the keyspace of database 0. Returns whether either had changed. */
   #follow(): boolean {
-    const { definitions } = this;
+    const definitions = this.#definitions;
     const { changed } = definitions;
     const keyspace = definitions.size === 0 ? undefined : this.#host.keyspaces[0]!;
     if (keyspace !== this.keyspace) {
