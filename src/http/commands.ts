@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { ByteCollector } from "../base/byte-collector.ts";
 import { limits } from "../base/limits.ts";
+import { ByteCollector } from "../base/memory/byte-collector.ts";
 import type { Stream } from "../platform/net/net.ts";
 import { type Reply, ReplyError } from "../protocol/reply.ts";
 import type { RequestArgument } from "../protocol/request-encoder.ts";

@@ -1,6 +1,6 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
-import { ByteCollector } from "../../base/byte-collector.ts";
 import { limits } from "../../base/limits.ts";
+import { ByteCollector } from "../../base/memory/byte-collector.ts";
 import type { Clock } from "../../platform/clock.ts";
 import { Bridge, drainAll } from "../../platform/net/bridge.ts";
 import type { Net, Stream, StreamHandler } from "../../platform/net/net.ts";

@@ -1,5 +1,5 @@
-import { ByteCollector } from "../../base/byte-collector.ts";
 import { limits } from "../../base/limits.ts";
+import { ByteCollector } from "../../base/memory/byte-collector.ts";
 import type { Client } from "../calls/client.ts";
 
 /** A message up to this size is accepted however little memory is left. */

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { ByteCollector } from "../../base/byte-collector.ts";
 import { limits } from "../../base/limits.ts";
+import { ByteCollector } from "../../base/memory/byte-collector.ts";
 import { activity } from "../../platform/activity.ts";
 import { Bridge } from "../../platform/net/bridge.ts";
 import type { Stream } from "../../platform/net/net.ts";
