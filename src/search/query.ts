@@ -6,16 +6,20 @@ export interface Request {
   readonly query: Query;
   /** Set for KNN, which keeps only the nearest matches of `query`. */
   readonly nearest: Nearest | undefined;
+  readonly scorer: Scorer;
   /** Undefined for the default order, which is by the distance of `nearest`, or else by descending score. */
   readonly sort: Sort | undefined;
   readonly offset: number;
   readonly limit: number;
   readonly withScores: boolean;
+  readonly withSortKeys: boolean;
   /** The attributes of each result: undefined for the whole document, and empty with NOCONTENT. */
   readonly returned: readonly Returned[] | undefined;
   /** Every distance in `nearest` and `query` that has a name. */
   readonly distances: readonly Distance[];
 }
+
+export type Scorer = "BM25STD" | "TFIDF";
 
 /**
  * A condition on a document. Parameters are substituted, stop words are removed, and letter case is folded. All fields
@@ -79,6 +83,9 @@ export interface Returned {
   readonly name: string;
   readonly source: Location | Distance;
 }
+
+/** The identifier that stands for the name of the key, unless a hash has such a field. */
+export const keyIdentifier = "__key";
 
 /** A hash field, or a JSON path. Every `Field` is one. */
 export interface Location {

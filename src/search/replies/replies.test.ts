@@ -67,6 +67,32 @@ test("a result in RESP2 is a key, then its score and attributes if they were req
   for (const [options, parts] of cases) assert.deepEqual(search(hash, "*", options), [7, "k\n", ...parts]);
 });
 
+test("RETURN gives the name of the key, unless a hash has such a field", () => {
+  for (const document of [hash, json])
+    assert.deepEqual(search(document, "*", "RETURN 4 __key __key AS k"), [
+      7,
+      "k\n",
+      ["__key", "k\n", "k", "k\n"],
+    ]);
+  assert.deepEqual(search(hashOf({ __key: "own" }), "*", "RETURN 1 __key"), [7, "k\n", ["__key", "own"]]);
+});
+
+test("a sort key follows the score, and shows its type", () => {
+  for (const [document, query, sort, key] of [
+    [hash, "*", "SORTBY u", "$a\r\nb"],
+    [hash, "*", "SORTBY n", null],
+    [hash, "*", "", null],
+    [json, "*", "SORTBY n", "#2"],
+    [json, "*", "SORTBY l DESC", '$x"'],
+    [hash, knn, "SORTBY d", "#0.10000000149011612"],
+  ] as const) {
+    const options = `${sort} WITHSORTKEYS WITHSCORES NOCONTENT`;
+    assert.deepEqual(search(document, query, options), [7, "k\n", "0.5", key]);
+    const { results } = search(document, query, options, 3) as { results: unknown };
+    assert.deepEqual(results, [{ id: "k\n", score: 0.5, sortkey: key, values: [] }]);
+  }
+});
+
 test("a result in RESP3 is a map", () => {
   const cases: [string, object][] = [
     ["", { extra_attributes: { t: "a\r\nb", d: "stored" } }],

@@ -6,11 +6,14 @@ import { numberAt } from "../../json/numbers.ts";
 import { Selection } from "../../json/path/selection.ts";
 import { Printer } from "../../json/print.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
+import { sortTextOf } from "../analysis.ts";
 import type { Bytes, Document, HashDocument, Hit, JsonDocument, Results } from "../document.ts";
-import type { Location, Request, Returned } from "../query.ts";
+import { keyIdentifier, type Location, type Request, type Returned } from "../query.ts";
+import { readValues } from "../values.ts";
 
-/** The significant digits of a distance, as in Redis. */
+/** The significant digits of a distance and of a sort key, as in Redis. */
 const distanceDigits = 12;
+const sortKeyDigits = 17;
 /** Upper bounds on the framing of one string, and on what RESP3 adds to one result. */
 const stringBytes = 16;
 const resultBytes = 96;
@@ -55,7 +58,7 @@ export function writeResults(
 }
 
 class HitWriter {
-  /** The number of elements that follow the key of a result: its score and its attributes, if they were requested. */
+  /** The number of elements that follow the key of a result: its score, sort key and attributes, if they were requested. */
   readonly partsAfterKey: number;
   readonly #out: ReplyWriter;
   readonly #request: Request;
@@ -81,7 +84,7 @@ class HitWriter {
     const sorted = sort !== undefined && "path" in sort.by ? [{ name: sort.by.name, source: sort.by }] : [];
     this.#ofJson = arranged([...this.#listed, ...sorted.filter(({ name }) => name !== "$"), wholeJson]);
     this.#hasContent = returned?.length !== 0;
-    this.partsAfterKey = Number(request.withScores) + Number(this.#hasContent);
+    this.partsAfterKey = Number(request.withScores) + Number(request.withSortKeys) + Number(this.#hasContent);
   }
 
   write(hit: Hit): void {
@@ -98,6 +101,10 @@ class HitWriter {
       if (isMap) out.simple("score");
       out.double(hit.score);
     }
+    if (this.#request.withSortKeys) {
+      if (isMap) out.simple("sortkey");
+      this.#writeSortKey(hit);
+    }
     if (this.#hasContent) {
       if (isMap) out.simple("extra_attributes");
       const start = out.length;
@@ -107,6 +114,21 @@ class HitWriter {
       out.simple("values");
       out.array(0);
     }
+  }
+
+  /** Writes a number after `#`, text after `$`, or null. */
+  #writeSortKey(hit: Hit): void {
+    const value = this.#sortValueOf(hit);
+    this.#meter.spend(2 * stepsPerConversion);
+    if (value === undefined) this.#out.null();
+    else this.#string(typeof value === "number" ? `#${formatDigits(value, sortKeyDigits)}` : `$${value}`);
+  }
+
+  #sortValueOf({ key, distances }: Hit): number | string | undefined {
+    const by = this.#request.sort?.by;
+    if (by === undefined || "vector" in by) return by && distances.get(by);
+    const values = readValues(by, this.#open(key), this.#meter);
+    return values && (values.numbers[0] ?? sortTextOf(by, values));
   }
 
   /** Writes the names and values of the attributes that a hit has, and returns their number. */
@@ -122,6 +144,7 @@ class HitWriter {
         document ??= this.#open(key);
         value =
           document.keyType === "HASH" ? document.get(source.identifier) : this.#jsonValue(document, source);
+        if (source.identifier === keyIdentifier) value ??= key;
       }
       if (value === undefined) continue;
       this.#string(name);

@@ -45,11 +45,13 @@ export class SearchArguments {
     return this.#words.slice(this.#at - count, this.#at);
   }
 
-  /** Reads the value of an option for which kvorum has only one of the values of Redis. */
-  only(option: string, supported: string): void {
+  /** Reads the value of an option for which kvorum has only some of the values of Redis. */
+  only<Choice extends string>(option: string, ...supported: readonly Choice[]): Choice {
     const value = this.text(option);
-    if (value.toUpperCase() !== supported)
-      throw unsupported(`${option} ${shown(value)}`, `use ${option} ${supported}`);
+    const choice = supported.find((keyword) => keyword === value.toUpperCase());
+    if (choice === undefined)
+      throw unsupported(`${option} ${shown(value)}`, `use ${option} ${supported.join(" or ")}`);
+    return choice;
   }
 }
 

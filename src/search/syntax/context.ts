@@ -12,6 +12,15 @@ interface QueryOptions {
   readonly isVerbatim: boolean;
 }
 
+/** The name of a field in a condition. */
+export interface FieldName {
+  readonly name: string;
+  /** The position in the query. It is missing for FILTER and GEOFILTER. */
+  readonly offset?: number;
+}
+
+type FieldOf<Type> = Extract<Field, { readonly type: Type }>;
+
 interface FieldTable {
   readonly byName: ReadonlyMap<string, Field>;
   readonly textFields: readonly TextField[];
@@ -24,15 +33,13 @@ function fieldTableOf(schema: Schema): FieldTable {
   if (table === undefined) {
     table = {
       byName: new Map(schema.fields.map((field) => [field.name, field])),
-      textFields: schema.fields.filter(isSearchedText),
+      textFields: schema.fields.filter(
+        (field): field is TextField => field.type === "TEXT" && field.isIndexed,
+      ),
     };
     fieldTables.set(schema, table);
   }
   return table;
-}
-
-export function isSearchedText(field: Field | undefined): field is TextField {
-  return field?.type === "TEXT" && field.isIndexed;
 }
 
 /** The state of parsing one query: its tokens, the names that it can use, and its size so far. */
@@ -67,6 +74,16 @@ export class QueryContext {
   /** Rejects the name of an unknown field, except in dialect 1. */
   checkField(name: string, offset: number): void {
     if (this.options.dialect === 2 && !this.#fields.has(name)) this.lexer.fail(offset, name, "Unknown field");
+  }
+
+  /** Returns the indexed field of a condition. If there is none of that type, dialect 2 rejects it, unless it has NOINDEX. */
+  typedField<Type extends Field["type"]>({ name, offset }: FieldName, type: Type): FieldOf<Type> | undefined {
+    const field = this.#fields.get(name);
+    if (field?.type === type) return field.isIndexed ? (field as FieldOf<Type>) : undefined;
+    if (this.options.dialect === 1) return undefined;
+    const problem = field === undefined ? "Unknown field" : `Expected a ${type} field`;
+    if (offset === undefined) throw new SearchError(`${problem}: \`${shown(name)}\``);
+    return this.lexer.fail(offset, name, problem);
   }
 
   /** Looks up a name in SORTBY or RETURN. */

@@ -99,11 +99,12 @@ test("a field applies to one operand in dialect 2, and to a union in dialect 1",
   ]);
 });
 
-test("a condition on an unsuitable field matches nothing, and dialect 2 rejects an unknown one", () => {
-  check("@g:x @hidden:x @hidden:%x% @n:{x} @g:[1]".split(" ").map((query) => [query, "none"]));
+test("a condition on an unsuitable field matches nothing, or dialect 2 rejects it", () => {
+  check("@hidden:x @hidden:%x%".split(" ").map((query) => [query, "none"]));
+  check("@g:x @n:{x} @g:[1]".split(" ").map((query) => [query, /^Expected a \w+ field at/, "none"]));
   check('@nope:x @T:x @nope:"" @nope:{x|y} @nope>1'.split(" ").map((query) => [query, unknownField, "none"]));
   check([
-    ["@n:[1 2 3 m]", "none"],
+    ["@n:[1 2 3 m]", "Expected a GEO field at offset 0 near n", "none"],
     ["-@nope:{x}", "Unknown field at offset 1 near nope", "not(none)"],
     ["@nope:{x", unknownField, syntaxError],
   ]);
@@ -178,7 +179,7 @@ test("tags keep their punctuation and inner spaces", () => {
     ["@g:{}", errorAt(4, "g")],
     ["@g:{x|}", errorAt(6, "x")],
     ["@g:{*}", syntaxError],
-    ["@g:({x}|{y})", errorAt(4, "g")],
+    ["@g:({x}|{y})", /^Expected a TEXT field/, errorAt(4, "g")],
     ["@g:{x} | @c:{y}", "or(g{x}, c{y})", errorAt(9, "c")],
     ["( (@g:{x}) | (@c:{y|z}) )", "or(g{x}, c{y}, c{z})"],
   ]);
@@ -215,7 +216,7 @@ test("circles are in meters", () => {
     ["@p:[1 -91 3 m]", /a latitude/],
     ["@p:[1 2 -3 m]", /a radius/],
     ["@p:[1 2 3]", syntaxError],
-    ["@p:[(1 2 3 m]", syntaxError],
+    ["@p:[(1 2 3 m]", /^Expected a NUMERIC field/, syntaxError],
     ["@p:[within $word]", /^ERR the GEOSHAPE operator within is not supported/],
   ]);
 });
@@ -236,7 +237,7 @@ test("a parameter is one value, and never syntax", () => {
     ["@n>=$five", "n[5 Infinity]"],
     ["@p:[$minus $five $five $unit]", "p[-3 5 5000]"],
     ["@n:[$word 1]", "Invalid numeric value (Cats) for parameter `word`"],
-    ["@hidden:{$Word}", "No such parameter `Word`"],
+    ["@hidden:$Word", "No such parameter `Word`"],
   ]);
 });
 
@@ -284,7 +285,7 @@ test("* is a whole query, and the filter of KNN is one operand", () => {
     ["@t:(x|y)=>[KNN 1 @v $b]", "or(t:x, t:y)", syntaxError],
     ["(x @n>1)=>[KNN 1 @v $b]", "and(x, n[1.0000000000000002 Infinity])", syntaxError],
     ["(the)=>[KNN 1 @v $b]", "all", syntaxError],
-    ["@hidden:{x}=>[KNN 1 @v $b]", "none", syntaxError],
+    ["@hidden:x=>[KNN 1 @v $b]", "none", syntaxError],
     ["x y => [KNN 1 @v $b]", errorAt(7, "> ")],
     ["(*=>[KNN 1 @v $b])", syntaxError],
     ["*=>[KNN 1 @v $b] x", syntaxError],

@@ -2,7 +2,7 @@ import { SearchError } from "../errors.ts";
 import type { Nearest, Query } from "../query.ts";
 import type { TextField } from "../schema.ts";
 import { parseAttributes, parseNearest } from "./clauses.ts";
-import { isSearchedText, type QueryContext } from "./context.ts";
+import type { FieldName, QueryContext } from "./context.ts";
 import { shown } from "./errors.ts";
 import { type QueryLexer, unescaped } from "./lexer.ts";
 import { checkDepth, checkNesting, joined, none, vanished } from "./operators.ts";
@@ -131,42 +131,44 @@ export class QueryParser {
     return query!;
   }
 
-  /** A condition matches nothing if its field is not indexed, or has another type. */
+  /** A condition matches nothing if `typedField` finds no field for it. */
   #fieldCondition(): Query {
     const context = this.#context;
     const lexer = this.#lexer;
-    const name = unescaped(lexer.text);
-    const { start } = lexer;
-    const field = context.indexedField(name);
+    const field = this.#fieldName();
     const comparison = lexer.readComparison();
-    if (comparison === undefined) lexer.next();
-    if (comparison !== undefined || lexer.is("|") || lexer.is(":")) context.checkField(name, start);
     if (comparison !== undefined) return parseComparison(context, field, comparison);
-    if (lexer.is("|")) return this.#textCondition(this.#fieldList(name));
+    lexer.next();
+    if (lexer.is("|")) return this.#textCondition(this.#fieldList(field));
+    if (lexer.is(":")) context.checkField(field.name, field.offset);
     lexer.expect(":");
-    if (lexer.is("[")) return parseRange(context, name);
-    if (!lexer.is("{")) return this.#textCondition(isSearchedText(field) ? [field] : []);
-    const tags = parseTags(context, field);
+    if (lexer.is("[")) return parseRange(context, field);
+    if (!lexer.is("{")) return this.#textCondition([field]);
+    const tags = parseTags(context, context.typedField(field, "TAG"));
     // In dialect 1, Redis reads `@a:{x} | y` as one list of tags. Parentheses make the meaning clear.
     if (this.#isDialect1 && lexer.accept("|")) lexer.fail();
     return tags;
   }
 
-  #fieldList(firstName: string): Scope {
+  #fieldName(): Required<FieldName> {
+    return { name: unescaped(this.#lexer.text), offset: this.#lexer.start };
+  }
+
+  #fieldList(first: FieldName): FieldName[] {
     const lexer = this.#lexer;
-    const names = new Set([firstName]);
+    const names = [first];
     while (lexer.accept("|")) {
       if (!lexer.isPlainTerm && !lexer.is("field")) lexer.fail();
       this.#context.countCondition();
-      this.#context.checkField(unescaped(lexer.text), lexer.start);
-      names.add(unescaped(lexer.text));
+      names.push(this.#fieldName());
       lexer.next();
     }
     lexer.expect(":");
-    return [...names].map((name) => this.#context.indexedField(name)).filter(isSearchedText);
+    return names;
   }
 
-  #textCondition(scope: Scope): Query {
+  #textCondition(names: readonly FieldName[]): Query {
+    const scope = [...new Set(names.flatMap((name) => this.#context.typedField(name, "TEXT") ?? []))];
     return this.#isDialect1 ? this.#union(scope) : this.#operand(scope);
   }
 

@@ -1,9 +1,10 @@
 import { readDouble } from "../../base/math/parse-double.ts";
 import { SearchError, unsupported } from "../errors.ts";
 import type { Query } from "../query.ts";
-import type { Field } from "../schema.ts";
+import type { NumericField } from "../schema.ts";
+import type { SearchArguments } from "./arguments.ts";
 import { parseVectorRange } from "./clauses.ts";
-import type { QueryContext } from "./context.ts";
+import type { FieldName, QueryContext } from "./context.ts";
 import { badArgument, shown } from "./errors.ts";
 import { unescaped } from "./lexer.ts";
 import { none } from "./operators.ts";
@@ -16,32 +17,70 @@ const metersPerUnit: ReadonlyMap<string, number> = new Map([
 ]);
 const shapeOperators: readonly string[] = ["WITHIN", "CONTAINS", "INTERSECTS", "DISJOINT"];
 
-/** Parses the brackets after the field `name`: a number, a range, a circle or VECTOR_RANGE. */
-export function parseRange(context: QueryContext, name: string): Query {
+interface Bound {
+  readonly value: number;
+  readonly isExclusive: boolean;
+}
+
+/** Parses the brackets after a field: a number, a range, a circle or VECTOR_RANGE. */
+export function parseRange(context: QueryContext, field: FieldName): Query {
   const { lexer } = context;
   context.countCondition();
   lexer.nextValue();
   if (shapeOperators.some((keyword) => lexer.isKeyword(keyword)))
     throw unsupported(`the GEOSHAPE operator ${lexer.text}`, "use [longitude latitude radius unit]");
   const query = lexer.isKeyword("VECTOR_RANGE")
-    ? parseVectorRange(context, name)
-    : parseNumbers(context, context.indexedField(name));
+    ? parseVectorRange(context, field.name)
+    : parseNumbers(context, field);
   lexer.expect("]");
   return query;
 }
 
-function parseNumbers(context: QueryContext, field: Field | undefined): Query {
+function parseNumbers(context: QueryContext, field: FieldName): Query {
   const { lexer } = context;
   const first = parseBound(context);
-  if (lexer.is("]") && !first.isExclusive) return rangeOf(field, first.value, first.value);
-  const second = parseBound(context);
-  if (lexer.is("term") && !first.isExclusive && !second.isExclusive)
-    return parseCircle(context, field, first.value, second.value);
-  const min = first.isExclusive ? above(first.value) : first.value;
-  return rangeOf(field, min, second.isExclusive ? -above(-second.value) : second.value);
+  const second = lexer.is("]") && !first.isExclusive ? first : parseBound(context);
+  if (!lexer.is("term") || first.isExclusive || second.isExclusive)
+    return between(context, field, first, second);
+  const radius = numberOf(context, numberText(context));
+  lexer.nextValue();
+  const unit = context.tokenValue();
+  lexer.nextValue();
+  return circleOf(context, field, [first.value, second.value, radius], unit);
 }
 
-function parseBound(context: QueryContext): { value: number; isExclusive: boolean } {
+/** Makes a condition of FILTER or GEOFILTER, once the dialect is known. */
+export type Filter = (context: QueryContext) => Query;
+
+/** Parses the arguments of FILTER or GEOFILTER. */
+export function parseFilter(args: SearchArguments, option: "FILTER" | "GEOFILTER"): Filter {
+  const field = { name: args.text(option) };
+  const number = (text: string = args.text(option)): number => {
+    const value = readDouble(text);
+    if (value === undefined) throw badArgument(option, `a number instead of \`${shown(text)}\``);
+    return value;
+  };
+  if (option === "GEOFILTER") {
+    const [numbers, unit] = [[number(), number(), number()] as const, args.text(option)];
+    return (context) => circleOf(context, field, numbers, unit);
+  }
+  const bound = (text: string): Bound => ({
+    value: number(text.replace(/^\(/, "")),
+    isExclusive: text.startsWith("("),
+  });
+  const [min, max] = [bound(args.text(option)), bound(args.text(option))];
+  return (context) => between(context, field, min, max);
+}
+
+function between(context: QueryContext, field: FieldName, min: Bound, max: Bound): Query {
+  return rangeOf(
+    context.typedField(field, "NUMERIC"),
+    min.isExclusive ? above(min.value) : min.value,
+    max.isExclusive ? -above(-max.value) : max.value,
+  );
+}
+
+function parseBound(context: QueryContext): Bound {
   const { lexer } = context;
   let isExclusive = lexer.is("(");
   if (isExclusive) lexer.nextValue();
@@ -75,7 +114,8 @@ function numberOf(context: QueryContext, text: string): number {
 }
 
 /** Parses the number after an operator, as in `@price>=5`. */
-export function parseComparison(context: QueryContext, field: Field | undefined, operator: string): Query {
+export function parseComparison(context: QueryContext, name: FieldName, operator: string): Query {
+  const field = context.typedField(name, "NUMERIC");
   context.countCondition();
   context.lexer.nextValue();
   const value = numberOf(context, numberText(context));
@@ -86,11 +126,9 @@ export function parseComparison(context: QueryContext, field: Field | undefined,
   return operator === "==" ? equal : { kind: "not", operand: equal };
 }
 
-function rangeOf(field: Field | undefined, min: number, max: number): Query {
+function rangeOf(field: NumericField | undefined, min: number, max: number): Query {
   // Adding 0 turns -0 into 0.
-  return field?.type === "NUMERIC" && min <= max
-    ? { kind: "range", field, min: min + 0, max: max + 0 }
-    : none;
+  return field !== undefined && min <= max ? { kind: "range", field, min: min + 0, max: max + 0 } : none;
 }
 
 const double = new Float64Array(1);
@@ -104,20 +142,17 @@ function above(value: number): number {
   return double[0];
 }
 
-function parseCircle(
+function circleOf(
   context: QueryContext,
-  field: Field | undefined,
-  longitude: number,
-  latitude: number,
+  name: FieldName,
+  [longitude, latitude, radius]: readonly [number, number, number],
+  unitName: string,
 ): Query {
-  const { lexer } = context;
-  const radius = numberOf(context, numberText(context));
-  lexer.nextValue();
-  const unit = metersPerUnit.get(context.tokenValue().toLowerCase());
-  lexer.nextValue();
+  const unit = metersPerUnit.get(unitName.toLowerCase());
   if (unit === undefined) throw badArgument("a circle", "the unit m, km, mi or ft");
   if (Math.abs(longitude) > 180 || Math.abs(latitude) > 90)
     throw badArgument("a circle", "a longitude from -180 to 180, and then a latitude from -90 to 90");
   if (radius < 0) throw badArgument("a circle", "a radius that is not negative");
-  return field?.type === "GEO" ? { kind: "circle", field, longitude, latitude, meters: radius * unit } : none;
+  const field = context.typedField(name, "GEO");
+  return field === undefined ? none : { kind: "circle", field, longitude, latitude, meters: radius * unit };
 }

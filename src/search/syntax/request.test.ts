@@ -19,10 +19,12 @@ test("the defaults are ten whole documents by score, in dialect 1", () => {
   assert.deepEqual(request(""), {
     query: { kind: "all" },
     nearest: undefined,
+    scorer: "BM25STD",
     sort: undefined,
     offset: 0,
     limit: 10,
     withScores: false,
+    withSortKeys: false,
     returned: undefined,
     distances: [],
   });
@@ -39,6 +41,39 @@ test("options have any order and letter case", () => {
   assert.equal(describeQuery(parsed.query), "t|u=cats");
   assert.deepEqual(request("SORTBY @hidden ASC").sort, { by: fields.hidden, isDescending: false });
   assert.deepEqual(request("SORTBY t NOCONTENT").sort, { by: fields.t, isDescending: false });
+});
+
+test("FILTER and GEOFILTER are further conditions, which also apply before KNN", () => {
+  for (const [query, options, same] of [
+    ["*", "FILTER n (1 +inf", "@n:[(1 +inf]"],
+    ["x | y", "filter n -inf (2.5 FILTER n 1 3", "(x | y) @n:[-inf (2.5] @n:[1 3]"],
+    ["x", "GEOFILTER p 13.4 52.5 10 KM", "x @p:[13.4 52.5 10 km]"],
+    ["*=>[KNN 1 @v $b]", "FILTER n 1 2", "@n:[1 2]=>[KNN 1 @v $b]"],
+    ["the", "FILTER n 1 2", "the"],
+  ] as const)
+    assert.deepEqual(vectorRequest(query, options), vectorRequest(same));
+  assert.equal(request("FILTER t 1 2").query.kind, "none");
+});
+
+test("dialect 2 rejects a condition of another type than its field", () => {
+  const conditions = {
+    TEXT: [":x", ':"x y"', ":(x | y)", ":xy*", ":%x%", ":the", ":2020", "|t:x"],
+    TAG: [":{x}"],
+    NUMERIC: [":[1 2]", ":[1]", ">1", "!=1"],
+    GEO: [":[1 2 3 km]"],
+  };
+  for (const { name, type } of hashes.fields.filter((field) => /^\w+$/.test(field.name)))
+    for (const [expected, texts] of Object.entries(conditions))
+      for (const query of texts.map((text) => `-@${name}${text}`)) {
+        assert.equal(typeof request("", query), "object");
+        const outcome = outcomeOf(() => request("DIALECT 2", query));
+        if (type === expected) assert.equal(typeof outcome, "object", query);
+        else assert.equal(outcome, `Expected a ${expected} field at offset 1 near ${name}`, query);
+      }
+  assert.equal(
+    outcomeOf(() => request("DIALECT 2", "@t|n:x")),
+    "Expected a TEXT field at offset 3 near n",
+  );
 });
 
 test("RETURN names fields, other hash fields and paths", () => {
@@ -129,6 +164,15 @@ test("invalid options are rejected", () => {
     ["LIMIT 0 -1", /^Bad arguments for LIMIT/],
     ["LIMIT 0", /^Bad arguments for LIMIT/],
     ["SORTBY price", "Property `price` not loaded nor in schema"],
+    ["SORTBY t SORTBY n", "Multiple SORTBY steps are not allowed"],
+    ["SORTBY v", /^ERR SORTBY a VECTOR field is not supported/],
+    ["SORTBY p", /^ERR SORTBY a GEO field is not supported/],
+    ["FILTER n 1", /^Bad arguments for FILTER/],
+    ["FILTER n 1 nan", "Bad arguments for FILTER: expected a number instead of `nan`"],
+    ["FILTER t 1 2 DIALECT 2", "Expected a NUMERIC field: `t`"],
+    ["FILTER price 1 2 DIALECT 2", "Unknown field: `price`"],
+    ["GEOFILTER n 1 2 3 km DIALECT 2", "Expected a GEO field: `n`"],
+    ["GEOFILTER p 1 2 3 yd", /the unit m, km, mi or ft$/],
     ["RETURN 2 t", /^Bad arguments for RETURN/],
     ["RETURN 2 t AS", /^Bad arguments for AS/],
     ["PARAMS 1 x", /^Bad arguments for PARAMS/],
@@ -144,8 +188,8 @@ test("invalid options are rejected", () => {
 
 test("the other options of Redis are rejected by name", () => {
   const options =
-    "FILTER,GEOFILTER,INFIELDS,INKEYS,NOSTOPWORDS,SLOP,INORDER,TIMEOUT,WITHSORTKEYS,HIGHLIGHT,SUMMARIZE,EXPANDER," +
-    "EXPLAINSCORE,PAYLOAD,WITHPAYLOADS,WITHOUTCOUNT,DIALECT 0,DIALECT 3,DIALECT 4,SCORER TFIDF,LANGUAGE german";
+    "INFIELDS,INKEYS,NOSTOPWORDS,SLOP,INORDER,TIMEOUT,HIGHLIGHT,SUMMARIZE,EXPANDER," +
+    "EXPLAINSCORE,PAYLOAD,WITHPAYLOADS,WITHOUTCOUNT,DIALECT 0,DIALECT 3,DIALECT 4,SCORER DISMAX,LANGUAGE german";
   for (const option of options.split(","))
     assertText(
       outcomeOf(() => request(option)),

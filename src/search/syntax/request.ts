@@ -1,23 +1,22 @@
 import { limits } from "../../base/limits.ts";
 import { SearchError, unsupported } from "../errors.ts";
-import type { Request, Returned, Sort } from "../query.ts";
+import type { Query, Request, Returned, Scorer, Sort } from "../query.ts";
 import type { Schema } from "../schema.ts";
 import { countOf, SearchArguments, unknownOption } from "./arguments.ts";
 import { QueryContext } from "./context.ts";
 import { badArgument, shown, tooLarge } from "./errors.ts";
+import { joined, vanished } from "./operators.ts";
 import { QueryParser } from "./parser.ts";
 import { SearchPaths } from "./paths.ts";
+import { type Filter, parseFilter } from "./ranges.ts";
 
 const omittedOptions: ReadonlyMap<string, string> = new Map([
-  ["FILTER", "write @field:[min max] in the query"],
-  ["GEOFILTER", "write @field:[longitude latitude radius unit] in the query"],
   ["INFIELDS", "write @field1|field2:(words) in the query"],
   ["INKEYS", "store the ID in a TAG field, and write @field:{id1|id2} in the query"],
   ["NOSTOPWORDS", "create the index with STOPWORDS 0"],
   ["SLOP", "use a phrase in double quotes"],
   ["INORDER", "use a phrase in double quotes"],
   ["TIMEOUT", "remove it, because a query is limited by its work instead of time"],
-  ["WITHSORTKEYS", "add the field to RETURN"],
   ..."HIGHLIGHT SUMMARIZE EXPANDER EXPLAINSCORE PAYLOAD WITHPAYLOADS WITHOUTCOUNT WITHCURSOR FORMAT"
     .split(" ")
     .map((option) => [option, "remove it"] as const),
@@ -37,6 +36,9 @@ export function parseRequest(words: readonly string[], schema: Schema): Request 
   let hasContent = true;
   let isVerbatim = false;
   let withScores = false;
+  let withSortKeys = false;
+  let scorer: Scorer = "BM25STD";
+  const filters: Filter[] = [];
   while (!args.isDone) {
     const word = args.text("FT.SEARCH");
     const option = word.toUpperCase();
@@ -44,6 +46,7 @@ export function parseRequest(words: readonly string[], schema: Schema): Request 
       offset = parseBound(args, "OFFSET");
       limit = parseBound(args, "LIMIT");
     } else if (option === "SORTBY") {
+      if (sortName !== undefined) throw new SearchError("Multiple SORTBY steps are not allowed");
       sortName = args.text(option);
       isDescending = !args.accept("ASC") && args.accept("DESC");
     } else if (option === "RETURN") {
@@ -54,7 +57,9 @@ export function parseRequest(words: readonly string[], schema: Schema): Request 
     else if (option === "NOCONTENT") hasContent = false;
     else if (option === "VERBATIM") isVerbatim = true;
     else if (option === "WITHSCORES") withScores = true;
-    else if (option === "SCORER") args.only(option, "BM25STD");
+    else if (option === "WITHSORTKEYS") withSortKeys = true;
+    else if (option === "FILTER" || option === "GEOFILTER") filters.push(parseFilter(args, option));
+    else if (option === "SCORER") scorer = args.only(option, "BM25STD", "TFIDF");
     else if (option === "LANGUAGE") args.only(option, "ENGLISH");
     // The total is always exact, which is what WITHCOUNT asks for.
     else if (option !== "WITHCOUNT") throw unknownOption(word, omittedOptions);
@@ -64,15 +69,25 @@ export function parseRequest(words: readonly string[], schema: Schema): Request 
   const sort = sortName === undefined ? undefined : resolveSort(context, sortName, isDescending);
   const returned = hasContent ? returnLists && resolveReturned(context, returnLists, schema) : [];
   return {
-    query,
+    query: filtered(context, query, filters),
     nearest,
+    scorer,
     sort,
     offset,
     limit,
     withScores,
+    withSortKeys,
     returned,
     distances: [...context.distances.values()],
   };
+}
+
+function filtered(context: QueryContext, query: Query, filters: readonly Filter[]): Query {
+  if (query === vanished) return query;
+  return filters.reduce((others, filter) => {
+    context.countCondition();
+    return others.kind === "all" ? filter(context) : joined("and", others, filter(context));
+  }, query);
 }
 
 function parseBound(args: SearchArguments, name: "OFFSET" | "LIMIT"): number {
@@ -99,6 +114,8 @@ function addParameters(parameters: Map<string, string>, list: readonly string[])
 function resolveSort(context: QueryContext, name: string, isDescending: boolean): Sort {
   const by = context.property(name) ?? (name.startsWith("@") ? context.property(name.slice(1)) : undefined);
   if (by === undefined) throw new SearchError(`Property \`${shown(name)}\` not loaded nor in schema`);
+  if ("type" in by && (by.type === "GEO" || by.type === "VECTOR"))
+    throw unsupported(`SORTBY a ${by.type} field`, "sort by another field, or by the distance of KNN");
   return { by, isDescending };
 }
 

@@ -1,6 +1,6 @@
 import { SearchError } from "../errors.ts";
 import type { Pattern, Query } from "../query.ts";
-import type { Field, TextField } from "../schema.ts";
+import type { TagField, TextField } from "../schema.ts";
 import { foldCase } from "../text/case.ts";
 import { asWord } from "../text/words.ts";
 import type { QueryContext } from "./context.ts";
@@ -91,7 +91,7 @@ export function parseFuzzy(context: QueryContext, fields: readonly TextField[]):
 }
 
 /** Parses alternative tags in braces. */
-export function parseTags(context: QueryContext, field: Field | undefined): Query {
+export function parseTags(context: QueryContext, field: TagField | undefined): Query {
   const { lexer } = context;
   let query = vanished;
   do {
@@ -105,14 +105,14 @@ export function parseTags(context: QueryContext, field: Field | undefined): Quer
     lexer.fail();
   }
   lexer.expect("}");
-  return field?.type === "TAG" ? query : none;
+  return field === undefined ? none : query;
 }
 
-function tagOf(context: QueryContext, field: Field | undefined): Query {
+function tagOf(context: QueryContext, field: TagField | undefined): Query {
   const { match, quote, isParameter } = context.lexer;
   context.countCondition();
   const value = context.tokenValue();
-  if (field?.type !== "TAG") return none;
+  if (field === undefined) return none;
   const tag = unescaped(value, quote === "" && !isParameter);
   const pattern: Pattern = { match, text: field.isCaseSensitive ? tag : foldCase(tag) };
   if (match !== "exact" && pattern.text.length < affixBytesMin) return none;

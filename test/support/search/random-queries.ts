@@ -84,12 +84,18 @@ class RequestSource {
     const filter = isOneIn(random, 6) ? "*" : this.#query(random.below(4));
     const query = this.#withNearest(filter);
     const names = [...this.#fields.map(({ name }) => name), ...this.#distances, ...this.#distances];
-    const returned = [...new Set(several(random, 1, 3, () => random.pick(names)))];
+    const returned = [...new Set(several(random, 1, 3, () => random.pick([...names, "__key"])))];
+    const unsorted = this.#fields.filter(({ type }) => type === "GEO" || type === "VECTOR");
+    const sorted = names.filter((name) => !unsorted.some((field) => field.name === name));
+    const numeric = this.#fields.find(({ type }) => type === "NUMERIC");
     const [offset, limit] = [random.pick([0, 0, 0, 1, 4]), random.pick([1, 3, 100, 100])];
     const parameters = this.#parameters;
     return [
       query,
-      ...sometimes(random, 2, "SORTBY", random.pick(names), random.pick(["ASC", "DESC"])),
+      ...(sorted.length > 0
+        ? sometimes(random, 2, "SORTBY", random.pick(sorted), random.pick(["ASC", "DESC"]))
+        : []),
+      ...(numeric ? sometimes(random, 8, "FILTER", numeric.name, `(${random.pick(numbers)}`, "+inf") : []),
       ...random.pick([[], ["NOCONTENT"], ["RETURN", String(returned.length), ...returned]]),
       ...sometimes(random, 2, "WITHSCORES"),
       ...sometimes(random, 6, "VERBATIM"),

@@ -35,7 +35,7 @@ export const searchDefinitions: readonly CommandDefinition[] = family("search", 
     summary: "Returns the documents of a search index that match a query",
     complexity: "O(N) where N is the number of documents that match the most selective condition",
     syntax:
-      "index query [NOCONTENT] [VERBATIM] [WITHSCORES] [RETURN count identifier [identifier ...]] [SORTBY field [ASC | DESC]] [LIMIT offset count] [SCORER scorer] [PARAMS count name value [name value ...]] [DIALECT dialect]",
+      "index query [NOCONTENT] [VERBATIM] [WITHSCORES] [WITHSORTKEYS] [FILTER field min max] [GEOFILTER field longitude latitude radius unit] [RETURN count identifier [identifier ...]] [SORTBY field [ASC | DESC]] [LIMIT offset count] [SCORER scorer] [PARAMS count name value [name value ...]] [DIALECT dialect]",
   },
   {
     ...readsContent,
