@@ -224,6 +224,7 @@ const margins: Limits<readonly number[]> = {
   callBytesUnsentMax: [2_097_152],
   clientOperationsMax: [256],
   clientBytesMax: [2_097_152],
+  queryConnectionsMax: [2],
   replyDepthMax: [8],
   replyLineBytesMax: [1_024],
   replyBulkBytesMax: [1_048_576],

@@ -117,6 +117,17 @@ test("arguments that the server quotes are removed", async () => {
   assert.equal(message, 'ERR syntax error (SET "k")');
 });
 
+test("the explanation of an unknown command is kept", async () => {
+  for (const args of [[], [secret], [`a' (${secret})`], [`(${secret})`, "b"], [secret.repeat(500), "b"]]) {
+    const { message } = await errorOf(() => client.call("TS.ADD", ...args));
+    assert.match(message, /^ERR unknown command 'TS.ADD' \(kvorum does not include time series: [^']+\)$/);
+    assert.equal(
+      (await errorOf(() => client.call("STE", ...args))).message,
+      "ERR unknown command 'STE' (STE)",
+    );
+  }
+});
+
 test("a transaction names the command that failed, or else all its commands", async () => {
   const begin = () => client.transaction().set("a", secret);
   await expectNamed(() => begin().increment("s").commit(), "INCR", "s");

@@ -49,7 +49,7 @@ const unfillable: Readonly<Record<string, string>> = {
   "Applies in KvClient or a command-line tool": `
     replyLineBytesMax replyBytesMax replyBulkBytesMax clientCacheBytesMax callsWaitingMax callBytesUnsentMax
     clientOperationsMax clientBytesMax scriptCallsMax benchCallersMax benchKeysMax followedNamesBytesMax
-    followedElementsBytesMax historyLineCharactersMax historyBytesMax`,
+    followedElementsBytesMax historyLineCharactersMax historyBytesMax queryConnectionsMax`,
 };
 
 const listed = Object.values(unfillable).flatMap((names) => names.trim().split(/\s+/));

@@ -18,6 +18,11 @@ export const programLimits = {
    */
   clientOperationsMax: 65_536,
   clientBytesMax: 268_435_456, // 256 MiB
+  /**
+   * Maximum number of connections for search queries that a KvClient opens to one node, for each consistency. Further
+   * concurrent queries are pipelined.
+   */
+  queryConnectionsMax: 8,
 
   /**
    * The time that a command such as `kvorum get` waits for a connection. It includes the 5 s after which the

@@ -19,12 +19,14 @@ export function anyCommand(words: readonly RequestArgument[], bulkForm: BulkForm
   if (blocks(words))
     throw new KvClientError("ERR", "this command blocks its connection, which is shared: see acquire()");
   const revisionIn = revisionReaders.get(lower(words[0]));
+  const row = definitionOf(words);
   return {
     kind: kindOf(words),
     words,
     bulkForm,
     convert: (reply) => reply,
-    runsScript: definitionOf(words)?.script !== undefined,
+    runsScript: row?.script !== undefined,
+    index: row?.reaches === "readsIndex" ? String(words[1]) : undefined,
     ...(revisionIn && { revisionIn }),
   };
 }

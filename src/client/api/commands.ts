@@ -29,6 +29,8 @@ export interface Command<T> {
   readonly takes?: OptionNames;
   /** Whether the command executes a script, which can fail after it has written. */
   readonly runsScript?: boolean;
+  /** The name of the search index that the command reads, if any. Such a command may take long. */
+  readonly index?: string | undefined;
   /**
    * The EVALSHA form of a script call, which is tried before `words`. A transaction does not use it, because
    * its other commands would be executed even if the server lacked the script.

@@ -8,7 +8,7 @@ import type { ClientEnvironment } from "../connection/connection.ts";
 import type { Lane } from "../connection/lane.ts";
 import { type ConnectionError, KvClientError } from "../errors.ts";
 import { ask } from "../operations/ask.ts";
-import { asConfigured, type Consistency } from "../options/consistency.ts";
+import { asConfigured, internalQueries } from "../options/consistency.ts";
 import type { Settings } from "../options/options.ts";
 import { ClientNode, type NodeParts } from "./node.ts";
 import { isPaused } from "./pause-check.ts";
@@ -31,10 +31,6 @@ const queryDelayMsMax = 250;
 const sweepTicks = 300;
 /** The number of nodes queried concurrently if the leader does not respond. */
 const askedMax = 8;
-/**
- * A separate connection for the client's internal queries, so that they do not queue behind user operations.
- */
-const internalQueries: Consistency = { key: "questions", isStale: false, setup: [] };
 
 /** Receives every status report, including those from nodes that turn out to be in another shard. */
 export interface ReportSink {

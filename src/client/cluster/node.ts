@@ -3,14 +3,16 @@ import type { Reply } from "../../protocol/reply.ts";
 import { type ClientEnvironment, type Connection, dialled } from "../connection/connection.ts";
 import { Lane, type Open } from "../connection/lane.ts";
 import { ConnectionPool } from "../connection/pool.ts";
+import { chooseQueryLane } from "../connection/query-lanes.ts";
 import { ConnectionError, isPermanentRefusal } from "../errors.ts";
 import { ask } from "../operations/ask.ts";
 import { Breaker } from "../operations/breaker.ts";
 import { livenessQuery } from "../operations/pending-request.ts";
 import type { Consistency } from "../options/consistency.ts";
-import { asConfigured, linearizable } from "../options/consistency.ts";
+import { asConfigured, internalQueries, linearizable } from "../options/consistency.ts";
 import type { Settings } from "../options/options.ts";
 import type { Listener } from "../pubsub/listening.ts";
+import { responseMs } from "./pause-check.ts";
 
 export interface NodeParts {
   readonly settings: Settings;
@@ -95,6 +97,19 @@ export class ClientNode {
     return lane;
   }
 
+  /** Returns a connection for a query on a search index. No other operation uses it. */
+  queryLane(consistency: Consistency, index: string): Lane {
+    return chooseQueryLane(index, (slot) => {
+      const key = `${consistency.key} query ${slot}`;
+      const known = this.#lanes.get(key);
+      if (slot > 0 && !this.breaker.isClosed && known?.isOpen !== true) return undefined;
+      if (known !== undefined) return known;
+      const lane: Lane = new Lane(this.#opener(consistency, false, undefined, () => this.#isQuerying(lane)));
+      this.#lanes.set(key, lane);
+      return lane;
+    });
+  }
+
   /**
    * Opens a connection for push messages. It is checked frequently, because a dead push connection otherwise
    * looks like an idle one.
@@ -153,8 +168,26 @@ export class ClientNode {
     for (const lane of this.#lanes.values()) lane.destroy(error);
   }
 
+  /** Resolves with whether the reply to a query is worth waiting for: its caller still waits, and the node is alive. */
+  async #isQuerying(lane: Lane): Promise<boolean> {
+    const isPaused = this.#parts.isPaused(this);
+    if (lane.oldest!.isOver) return isPaused;
+    const { promise: responds, resolve } = Promise.withResolvers<boolean>();
+    const timer = this.#parts.environment.clock.after(responseMs, () => resolve(false));
+    ask(this.lane(internalQueries), livenessQuery).then(
+      () => resolve(true),
+      () => resolve(false),
+    );
+    return (await responds.finally(() => timer.cancel())) || isPaused;
+  }
+
   /** Returns a function that opens connections with this consistency, unless the circuit breaker is open. */
-  #opener(consistency: Consistency, isPatient: boolean, listener?: Listener): Open {
+  #opener(
+    consistency: Consistency,
+    isPatient: boolean,
+    listener?: Listener,
+    isBusy: () => Promise<boolean> = () => this.#parts.isPaused(this),
+  ): Open {
     const { settings, environment, onConnected, onUnreachable, onLost } = this.#parts;
     const { username, password, name, database, tls, connectMs, silenceMs, heartbeatMs } = settings;
     const setup = [...(database === 0 ? [] : [["SELECT", database]]), ...consistency.setup];
@@ -174,7 +207,7 @@ export class ClientNode {
         silenceMs,
         heartbeatMs,
         isPatient,
-        isServerPaused: waitsOutPauses ? () => this.#parts.isPaused(this) : undefined,
+        isServerPaused: waitsOutPauses ? isBusy : undefined,
         ...({ bulkForm: "text", callMs: 0 } as const),
         onPush: ([kind]: readonly Reply[]): void => {
           if (String(kind) === "topology") this.#parts.onTopologyChange(this);

@@ -7,7 +7,7 @@ import type { Settings } from "../options/options.ts";
 import { statusFrom } from "./topology.ts";
 
 /** How long a check waits for a node. One that is not blocked responds far sooner. */
-const responseMs = 1_000;
+export const responseMs = 1_000;
 
 /**
  * Checks whether a node that has stopped replying is only busy with a long command (a pause). Its connections

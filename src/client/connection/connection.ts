@@ -193,6 +193,11 @@ class Connection {
     return this.#waiting.size;
   }
 
+  /** The request that gets the next reply. */
+  get oldest(): PendingRequest | undefined {
+    return this.#waiting.peek();
+  }
+
   /** Whether the connection accepts commands. */
   get isOpen(): boolean {
     return this.#state === "open";

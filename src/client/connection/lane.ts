@@ -33,6 +33,16 @@ export class Lane {
     return this.#connection?.protocol;
   }
 
+  /** The number of replies that are expected, including those of queued requests. */
+  get pending(): number {
+    return (this.#connection?.inFlight ?? 0) + this.#waiting.length;
+  }
+
+  /** The request that gets the next reply. */
+  get oldest(): PendingRequest | undefined {
+    return this.#connection?.oldest ?? this.#waiting[0];
+  }
+
   /**
    * Sends the waiter's commands, connecting first if necessary. The waiter receives the replies or an error.
    */

@@ -311,7 +311,8 @@ export class Dispatcher implements Owner {
     operation.nodeIncarnation = node.incarnation;
     operation.isAssigned = true;
     node.inFlight++;
-    node.lane(consistency).send(operation);
+    const { index } = operation;
+    (index === undefined ? node.lane(consistency) : node.queryLane(consistency, index)).send(operation);
   }
 
   /** Marks the operation as no longer in flight, after a reply or a connection failure. */

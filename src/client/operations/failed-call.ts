@@ -100,7 +100,8 @@ export function readiness(begun: Promise<unknown>): Promise<void> {
  */
 export function withoutValues(message: string, words: Words): string {
   if (!message.startsWith("ERR ") || definitionOf(words)?.script !== undefined) return message;
-  let text = message.replace(/, with args beginning with:.*|(?<=latitude pair) .*/s, "");
+  // An explanation in parentheses may follow the quoted arguments of an unknown command.
+  let text = message.replace(/, with args beginning with:(?:.*'(?= \(.*\)$)|.*)|(?<=latitude pair) .*/s, "");
   const names = new Set<unknown>(keysOf(words));
   const name = nameOf(words).toLowerCase().split(" ");
   for (const [i, word] of words.entries()) {

@@ -120,6 +120,10 @@ export class Operation extends Expirable implements PendingRequest, NumberedWrit
     return this.#command.kind;
   }
 
+  get index(): string | undefined {
+    return this.#command.index;
+  }
+
   /** Whether the operation executes a script that can write. */
   get runsWritingScript(): boolean {
     return this.#command.runsScript === true && !this.changesNothing;

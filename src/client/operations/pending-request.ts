@@ -13,6 +13,8 @@ export interface PendingRequest {
   readonly isOver: boolean;
   /** Whether the commands begin with MULTI. */
   readonly isTransaction?: boolean;
+  /** The name of the search index that the command reads, if any. */
+  readonly index?: string | undefined;
   /**
    * Encodes the commands and returns the number of replies to expect. Throws `KvorumError` if encoding fails.
    */

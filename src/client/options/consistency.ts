@@ -39,6 +39,9 @@ export const asConfigured: Consistency = { key: "", isStale: false, setup: [] };
  */
 const readsAsConfigured: Consistency = { key: "reads", isStale: false, setup: [] };
 
+/** A separate connection for the client's internal queries, so that they do not queue behind user operations. */
+export const internalQueries: Consistency = { key: "questions", isStale: false, setup: [] };
+
 /** Returns the connection settings for reads with these options. */
 export function readConsistency({ consistency, r, maxLag }: ConsistencyOptions): Consistency {
   if (consistency === undefined) return readsAsConfigured;
