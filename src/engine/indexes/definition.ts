@@ -3,9 +3,9 @@ import type { Schema } from "../../search/schema.ts";
 /** The replicated part of an index. Its strings have one character per byte. */
 export interface IndexDefinition {
   readonly name: string;
-  /** The arguments of FT.CREATE after the name. */
+  /** The arguments of FT.CREATE after the name, with the fields that FT.ALTER has added. */
   readonly words: readonly string[];
-  /** The revision that created the index, which distinguishes it from an earlier one of the same name. */
+  /** The revision that created or altered the index, which distinguishes it from an earlier one of the same name. */
   readonly revision: number;
   readonly schema: Schema;
 }
@@ -19,4 +19,6 @@ export interface DefinitionSource {
   /** The names whose definitions may have changed. `Indexes` empties it. */
   readonly changed: Set<string>;
   find(name: string): IndexDefinition | undefined;
+  /** Like `find`, but also accepts an alias. */
+  resolve(name: string): IndexDefinition | undefined;
 }

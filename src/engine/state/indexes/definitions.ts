@@ -3,6 +3,7 @@ import type { DefinitionSource, IndexDefinition } from "../../indexes/definition
 import { Span } from "../../storage/trees/item.ts";
 import { RowKey, readNumber } from "../tables/row-key.ts";
 import { Rows, type Tables, tables } from "../tables/tables.ts";
+import { Aliases, spanOf, textOf } from "./aliases.ts";
 
 /**
  * The definitions of the search indexes, in a system table. The key of a row is the name. Its value is the revision, and
@@ -10,6 +11,7 @@ import { Rows, type Tables, tables } from "../tables/tables.ts";
  */
 export class Definitions implements DefinitionSource {
   readonly changed: Set<string> = new Set();
+  readonly aliases: Aliases;
   /** The sum of `heapBytesOf`. */
   heapBytes = 0;
   readonly #tables: Tables;
@@ -17,6 +19,7 @@ export class Definitions implements DefinitionSource {
 
   constructor(store: Tables) {
     this.#tables = store;
+    this.aliases = new Aliases(store);
   }
 
   get size(): number {
@@ -31,7 +34,14 @@ export class Definitions implements DefinitionSource {
     return this.#byName.get(name);
   }
 
+  resolve(name: string): IndexDefinition | undefined {
+    return this.#byName.get(this.aliases.targetOf(name) ?? name);
+  }
+
+  /** Adds a definition, or replaces the one of the same name, whose aliases remain. */
   add(definition: IndexDefinition): void {
+    const replaced = this.#byName.get(definition.name);
+    if (replaced !== undefined) this.#count(replaced, -1);
     const value = new RowKey().number(definition.revision);
     for (const word of definition.words)
       value.number(word.length).rest(Buffer.from(word, "latin1"), 0, word.length);
@@ -40,7 +50,9 @@ export class Definitions implements DefinitionSource {
     this.#count(definition, 1);
   }
 
+  /** Removes a definition with its aliases. */
   remove(name: string): void {
+    for (const alias of this.aliases.of(name)) this.aliases.remove(alias);
     this.#tables.delete(tables.searchIndexes, spanOf(name));
     this.#count(this.#byName.get(name)!, -1);
     this.#byName.delete(name);
@@ -48,12 +60,12 @@ export class Definitions implements DefinitionSource {
 
   /** Reads the table again, after a snapshot was loaded or a transaction undone. */
   reload(): void {
+    this.aliases.reload();
     const before = this.#byName;
     const rows = new Rows(this.#tables);
     this.#byName = new Map();
     for (rows.seek(tables.searchIndexes, new Span()); rows.isAt(tables.searchIndexes); rows.next()) {
-      const { bytes, from, to } = rows.readKey(new Span());
-      const name = bytes.toString("latin1", from, to);
+      const name = textOf(rows.readKey(new Span()));
       const value = rows.readValue(new Span());
       const known = before.get(name);
       const definition = known?.revision === readNumber(value, 0) ? known : decode(name, value);
@@ -87,10 +99,6 @@ function decode(name: string, value: Span): IndexDefinition {
     words.push(value.bytes.toString("latin1", from, from + readNumber(value, at)));
   }
   return { name, words, revision: readNumber(value, 0), schema: parseSchema(words) };
-}
-
-function spanOf(text: string): Span {
-  return new Span().set(Buffer.from(text, "latin1"), 0, text.length);
 }
 
 const numberBytes = 6;

@@ -74,6 +74,8 @@ export const tables = {
   returnedElements: 33,
   /** The definitions of search indexes: ../indexes/definitions.ts. */
   searchIndexes: 34,
+  /** The index that each alias stands for: ../indexes/aliases.ts. */
+  searchAliases: 35,
 } as const;
 export type Table = (typeof tables)[keyof typeof tables];
 
