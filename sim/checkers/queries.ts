@@ -5,9 +5,10 @@ import { commandNamed } from "../../src/protocol/commands/table.ts";
 import { ReplyError } from "../../src/protocol/reply.ts";
 import { ReplyDecoder } from "../../src/protocol/reply-decoder.ts";
 import type { ReplyWriter } from "../../src/protocol/reply-writer.ts";
-import { type Arrival, differenceOf } from "../../test/support/search/check-reply.ts";
+import { differenceOf } from "../../test/support/search/check-reply.ts";
 import { documentsOf } from "../../test/support/search/documents.ts";
 import type { Words } from "../../test/support/search/random-documents.ts";
+import { type Arrival, QueryTrace } from "../../test/support/search/read-point.ts";
 import type { SearchState } from "../run/search/states.ts";
 import { type Checker, type Violation, Violations } from "./checker.ts";
 
@@ -53,31 +54,32 @@ export class QueryChecker implements Checker {
   #search(x: Execution, run: Handler): void {
     const { state, args, out } = x;
     const words = Array.from({ length: args.count }, (_, at) => args.text(at));
-    const arrival = { revision: state.revision, timeMs: state.estimate };
+    const trace = new QueryTrace(state, words[1]!);
+    const { arrival } = trace;
     const index = state.indexes.find(words[1]!);
     const isBuilding = index !== undefined && state.indexes.statisticsOf(index).progress < 1;
     const start = out.length;
-    run(x);
+    trace.during(() => run(x));
     const { slice } = x;
     if (state.context.metOverdue) this.#countWait(state, words, arrival);
-    else if (slice === undefined) this.#check(state, words, arrival, out, start);
+    else if (slice === undefined) this.#check(state, words, trace, out, start);
     else {
-      this.#reach(isBuilding ? "query-waits-for-build" : "query-waits-for-marks");
+      if (trace.attempts === 0) this.#reach(isBuilding ? "query-waits-for-build" : "query-waits-for-marks");
       x.slice = (isGone) => {
         const sliceStart = out.length;
-        const isDone = slice(isGone);
+        const isDone = trace.during(() => slice(isGone));
         if (!isDone || isGone) return isDone;
         if (state.revision > arrival.revision) this.#reach("write-between-query-slices");
-        this.#check(state, words, arrival, out, sliceStart);
+        this.#check(state, words, trace, out, sliceStart);
         return true;
       };
     }
   }
 
   /** Checks the reply that begins at `start`. */
-  #check(state: State, words: Words, arrival: Arrival, out: ReplyWriter, start: number): void {
-    if (out.muted || out.overflowed) return;
-    const { revision, now } = state;
+  #check(state: State, words: Words, { readPoint }: QueryTrace, out: ReplyWriter, start: number): void {
+    if (out.muted || out.overflowed || readPoint === undefined) return;
+    const { revision } = readPoint;
     const acknowledged = Number(words[words.indexOf(revisionParameter) + 1]);
     if (acknowledged > revision)
       this.#violations.add(
@@ -88,13 +90,13 @@ export class QueryChecker implements Checker {
     decoder.push(bytes);
     decoder.next();
     if (decoder.value instanceof ReplyError) return;
-    const difference = differenceOf(state, words, decoder.value, arrival);
+    const difference = differenceOf(readPoint, words, decoder.value);
     if (difference !== "") this.#violations.add(difference);
     const loads = state.settings.snapshotLoads;
     if (loads > (this.#snapshotLoads.get(state) ?? 0)) this.#reach("query-after-snapshot");
     this.#snapshotLoads.set(state, loads);
     // Documents can expire without a new revision, if a log entry cannot remove them all.
-    if (state.keyspaces[0]!.earliestDeadline <= now) this.#reach("query-before-removal");
+    if (readPoint.hasExpired) this.#reach("query-before-removal");
     else
       this.#compareMembers(`${JSON.stringify(words)} in RESP${out.protocol} at revision ${revision}`, bytes);
   }

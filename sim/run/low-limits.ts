@@ -83,6 +83,7 @@ const capacities: Limits<readonly number[]> = {
   etcdPartOfResponseBytes: [256],
   etcdSpareBytesMax: [0],
   indexStepsPerSlice: [1],
+  searchStepsPerSlice: [1],
   indexMsPerTick: [0],
   indexBacklogStepsMax: [1],
   indexMarkBytesMax: [1],

@@ -40,6 +40,8 @@ export interface Results {
 }
 
 export interface Hit {
+  /** The ID of the document in the index. */
+  readonly id: number;
   readonly key: string;
   readonly score: number;
   /** The values of `Request.distances`, except where the document has no vector. */

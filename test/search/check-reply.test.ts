@@ -3,6 +3,7 @@ import { test } from "node:test";
 import type { Reply } from "../../src/protocol/reply.ts";
 import { newestClient } from "../support/engine/harness.ts";
 import { differenceOf } from "../support/search/check-reply.ts";
+import { readPointOf } from "../support/search/read-point.ts";
 
 test("the comparison with the plain evaluation rejects each kind of wrong reply", () => {
   const client = newestClient();
@@ -10,8 +11,9 @@ test("the comparison with the plain evaluation rejects each kind of wrong reply"
   for (const [key, title] of Object.entries({ long: "red fox", older: "fox", newer: "fox", other: "box" }))
     client.run("HSET", key, "title", title);
   const words = ["FT.SEARCH", "index", "fox", "WITHSCORES", "LIMIT", "0", "2"];
+  const readPoint = readPointOf(client.engine, "index", { revision: 0, timeMs: 0 });
   const problemOf = (...parts: readonly Reply[][]): string =>
-    differenceOf(client.engine, words, parts.flat(), { revision: 0, timeMs: 0 }).split(" at revision")[0]!;
+    differenceOf(readPoint, words, parts.flat()).split(" at revision")[0]!;
   const [, ...all] = client.reply(...words.with(-1, "3")) as Reply[];
   const [older, newer, long] = [all.slice(0, 3), all.slice(3, 6), all.slice(6)];
 

@@ -9,6 +9,7 @@ import { lowerLimits } from "../support/with-limits.ts";
 /** With these limits, builds, queries and writes of a few documents take several slices. */
 const sliced = {
   indexStepsPerSlice: 1,
+  searchStepsPerSlice: 1,
   indexBacklogStepsMax: 1,
   searchDeletedKeyBytes: 16,
   elementsAtOnce: 2,
@@ -33,6 +34,7 @@ const events = [
     "query waits for an expiry",
   ],
   ...["query before a removal", "query during a sliced write", "write between the slices of a query"],
+  ...["result of an earlier state", "query starts again"],
 ];
 
 test("queries equal the plain evaluation after every kind of change", () => {

@@ -76,6 +76,8 @@ export const searchLimits = {
   searchReturnedMax: 2_048,
   /** Maximum offset and count of LIMIT, as in Redis, and maximum count of KNN. */
   searchResultsMax: 1_000_000,
+  /** Steps (engine/costs.ts) of a query between which other commands execute. Most queries end in their first slice. */
+  searchStepsPerSlice: 500_000,
   /** Maximum heap for the results and expanded terms of one query, unless the members have less. It allows the largest LIMIT. */
   searchHeapBytesMax: 536_870_912, // 512 MiB
 } as const;

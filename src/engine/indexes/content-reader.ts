@@ -1,5 +1,6 @@
 import type { Document } from "../../search/document.ts";
 import {
+  type Batches,
   type IndexReader,
   type Stored,
   spaceOf,
@@ -7,6 +8,7 @@ import {
   type Weights,
 } from "../../search/evaluation/reader.ts";
 import type { Field } from "../../search/schema.ts";
+import { expiredAsOf } from "../storage/keys/apply-context.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
 import { Span } from "../storage/trees/item.ts";
 import type { Content } from "./content.ts";
@@ -14,37 +16,60 @@ import { type Documents, failed } from "./documents.ts";
 import { openDocument } from "./key-documents.ts";
 import type { OrderedEntries } from "./ordered-entries.ts";
 import type { Terms } from "./terms.ts";
-import { TextSpan } from "./text-span.ts";
+import { View, Views } from "./views.ts";
 
-/** Gives one query access to the content of an index, which must be up to date with the keyspace. */
+/** Gives one query access to the content of an index, which must be up to date with the keyspace when it is created. */
 export class ContentReader implements IndexReader {
   readonly documentCount: number;
   readonly idLimit: number;
   readonly totalLength: number;
+  readonly #content: Content;
   readonly #keyspace: Keyspace;
   readonly #documents: Documents;
   readonly #terms: Terms;
   readonly #ordered: OrderedEntries;
+  readonly #hasFailures: boolean;
+  #view: View | undefined;
 
-  constructor({ documents, terms, ordered, failures, totalLength }: Content, keyspace: Keyspace) {
+  constructor(content: Content, keyspace: Keyspace) {
+    const { documents, failures } = content;
     this.documentCount = documents.records.size - failures;
     this.idLimit = documents.records.idLimit;
-    this.totalLength = totalLength;
+    this.totalLength = content.totalLength;
+    this.#content = content;
     this.#keyspace = keyspace;
     this.#documents = documents;
-    this.#terms = terms;
-    this.#ordered = ordered;
+    this.#terms = content.terms;
+    this.#ordered = content.ordered;
+    this.#hasFailures = failures > 0;
   }
 
-  forEachDocument(visit: Visit): void {
+  /** Whether a pinned reader can no longer show its state. */
+  get isLost(): boolean {
+    return this.#view?.isLost === true;
+  }
+
+  /** Keeps the reader's state until `close`, with at most `bytesMax` of memory. Call it before any other command executes. */
+  pin(bytesMax: number): void {
+    if (this.#view !== undefined) return;
+    this.#view = new View(expiredAsOf(this.#keyspace.context), bytesMax);
+    this.#content.views ??= new Views(this.#keyspace, this.#documents, this.#terms);
+    this.#content.views.open(this.#view);
+  }
+
+  close(): void {
+    if (this.#view !== undefined) this.#content.views?.close(this.#view);
+  }
+
+  has(id: number): boolean {
     const documents = this.#documents;
-    const hasFailures = this.documentCount < documents.records.size;
-    for (let id = 1; id < this.idLimit; id++)
-      if (documents.records.has(id) && !(hasFailures && documents.lengthOf(id) === failed)) visit(id);
+    if (!documents.records.has(id) || this.#content.views?.shows(this.#view, id) === false) return false;
+    return !this.#hasFailures || documents.lengthOf(id) !== failed;
   }
 
   findTerm(space: number, text: string): number {
-    return this.#terms.find(space, text);
+    const term = this.#terms.find(space, text);
+    return term !== 0 && this.countWith(term) > 0 ? term : 0;
   }
 
   textOf(term: number, space: number): string | undefined {
@@ -55,12 +80,12 @@ export class ContentReader implements IndexReader {
     return this.#ordered.count(space, prefix, prefix);
   }
 
-  forEachTerm(space: number, prefix: string, visit: (term: number, text: string) => void): void {
-    this.#terms.forEach(space, prefix, visit);
+  forEachTerm(space: number, prefix: string, visit: (term: number, text: string) => void): Batches {
+    return this.#terms.forEach(space, prefix, (term, text) => this.countWith(term) > 0 && visit(term, text));
   }
 
   countWith(term: number): number {
-    return this.#terms.countOf(term);
+    return this.#content.views?.countOf(this.#view, term) ?? this.#terms.countOf(term);
   }
 
   forEachWith(term: number, visit: Visit): void {
@@ -71,8 +96,8 @@ export class ContentReader implements IndexReader {
     return this.#ordered.count(spaceOf(field), min, max);
   }
 
-  forEachInRange(field: Field, min: number, max: number, visit: Visit): void {
-    this.#ordered.forEach(spaceOf(field), min, max, visit);
+  forEachInRange(field: Field, min: number, max: number, visit: Visit): Batches {
+    return this.#ordered.forEach(spaceOf(field), min, max, visit);
   }
 
   frequencyOf(id: number, term: number, weights: Weights): number {
@@ -108,12 +133,13 @@ export class ContentReader implements IndexReader {
     return this.#documents.compareKeys(a, b);
   }
 
-  open(key: string): Document {
-    const { bytes, to } = opened.write(key);
-    return openDocument(this.#keyspace, this.#keyspace.locate(bytes, 0, to));
+  open(id: number): Document {
+    const kept = this.#view?.kept.get(id);
+    if (kept !== undefined) return kept;
+    const { bytes, from, to } = this.#documents.records.readName(id, name);
+    return openDocument(this.#keyspace, this.#keyspace.locate(bytes, from, to), this.#view?.isExpired);
   }
 }
 
 const stored = new Span();
 const name = new Span();
-const opened = new TextSpan();

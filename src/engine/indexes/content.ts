@@ -1,3 +1,4 @@
+import { limits } from "../../base/limits.ts";
 import { type Analysis, sortTextOf } from "../../search/analysis.ts";
 import type { Values } from "../../search/document.ts";
 import { cellOf } from "../../search/evaluation/locations.ts";
@@ -19,6 +20,7 @@ import { EntryList } from "./entry-list.ts";
 import type { Memory } from "./named-records.ts";
 import { OrderedEntries } from "./ordered-entries.ts";
 import { Terms } from "./terms.ts";
+import type { Views } from "./views.ts";
 
 /** The data structures of one index, and their changes when a document is added, replaced or removed. See README.md. */
 export class Content {
@@ -31,6 +33,8 @@ export class Content {
   totalLength = 0;
   entryCount = 0;
   vectorBytes = 0;
+  /** Set while a query runs in slices, or documents remain that were kept for one. */
+  views: Views | undefined = undefined;
   readonly #fields: readonly Field[];
 
   constructor(memory: Memory, { fields }: Schema) {
@@ -56,12 +60,14 @@ export class Content {
    */
   put(known: number, key: Span, hash: number, version: Version, analysis: Analysis | undefined): void {
     const { documents } = this;
+    if (known !== 0) this.#count(known, -1);
+    const reused = known === 0 || this.#retire(known) ? 0 : known;
     if (analysis !== undefined) this.#collectTerms(analysis);
     const entryCount = list.finish();
     const sections = analysis === undefined ? [] : this.#sectionsOf(analysis);
     if (version.deadlines.length > 0) sections.push({ field: deadlinesField, value: version.deadlines });
-    const id = known || documents.add(key, hash, payloadWords(entryCount, sections));
-    if (known !== 0) this.#count(id, -1);
+    const id = reused || documents.add(key, hash, payloadWords(entryCount, sections));
+    if (reused === 0) this.views?.noteAdded(id);
     this.#replaceTerms(id, entryCount);
     this.#replaceValues(id, analysis);
     this.#replaceDeadlines(id, version.deadlines);
@@ -72,21 +78,53 @@ export class Content {
 
   remove(id: number): void {
     this.#count(id, -1);
-    this.#replaceTerms(id, 0);
-    this.#replaceValues(id, undefined);
-    this.#replaceDeadlines(id, noNumbers);
-    this.documents.records.remove(id);
+    if (!this.#retire(id)) this.#erase(id);
   }
 
   /** Does one step that releases memory. Returns false if there is no such work. */
   compact(): boolean {
+    if (this.#collect(limits.indexStepsPerSlice)) return true;
     return this.documents.records.compact() || this.terms.records.compact() || this.ordered.compact();
   }
 
   clear(): void {
+    this.views?.closeAll();
+    this.views = undefined;
     this.documents.records.clear();
     this.terms.records.clear();
     this.ordered.clear();
+  }
+
+  #retire(id: number): boolean {
+    if (this.views?.retire(id) !== true) return false;
+    // Garbage is thus removed at least as fast as it arises.
+    this.#collect(2 * this.#stepsToErase(id));
+    return true;
+  }
+
+  /** Erases retired documents that no query needs, for about `steps`. Returns whether there were any. */
+  #collect(steps: number): boolean {
+    const { views } = this;
+    if (views === undefined) return false;
+    let left = steps;
+    while (left > 0 && views.garbage.length > 0) {
+      const id = views.takeGarbage();
+      left -= this.#stepsToErase(id);
+      this.#erase(id);
+    }
+    if (views.isEmpty) this.views = undefined;
+    return left < steps;
+  }
+
+  #stepsToErase(id: number): number {
+    return (1 + this.documents.entryCountOf(id)) * stepsPerErasedEntry;
+  }
+
+  #erase(id: number): void {
+    this.#replaceTerms(id, 0);
+    this.#replaceValues(id, undefined);
+    this.#replaceDeadlines(id, noNumbers);
+    this.documents.records.remove(id);
   }
 
   #count(id: number, sign: 1 | -1): void {
@@ -138,6 +176,8 @@ export class Content {
     for (let at = 0; at < end || old < oldEnd;) {
       const before = old < oldEnd ? stored[old]! : afterAllTerms;
       const after = at < end ? entries[at]! : afterAllTerms;
+      const term = Math.min(before, after);
+      if (before !== after) this.views?.beforeCountChanges(term);
       if (before < after) {
         const position = stored[old + positionAt]!;
         const moved = terms.removeDocument(before, position);
@@ -145,7 +185,6 @@ export class Content {
       } else
         entries[at + positionAt] =
           before === after ? stored[old + positionAt]! : terms.addDocument(after, id);
-      const term = Math.min(before, after);
       while (old < oldEnd && stored[old] === term) old += entryWords;
       while (at < end && entries[at] === term) at += entryWords;
     }
@@ -197,6 +236,7 @@ function numbersIn(stored: Span | undefined): readonly number[] {
   return numbers;
 }
 
+const stepsPerErasedEntry = 200;
 const afterAllTerms = 2 ** 30 - 1;
 const noNumbers: readonly number[] = [];
 const list = new EntryList();

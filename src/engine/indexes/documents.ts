@@ -87,18 +87,20 @@ export class Documents {
   }
 
   hasVersion(id: number, { revision, expiredFields }: Version): boolean {
-    return this.revisionOf(id) === revision && this.#header(id, expiredFieldsAt) === expiredFields;
+    return this.#storedRevisionOf(id) === revision && this.#header(id, expiredFieldsAt) === expiredFields;
   }
 
-  /** Gives a document a revision that no key has. Returns false if it already had that. */
+  /** Makes the stored revision negative, so that it equals that of no key. Returns false if it already was. */
   invalidate(id: number): boolean {
-    if (this.revisionOf(id) === staleRevision) return false;
-    this.records.viewOf(id).setFloat64(4 * this.records.payloadOf(id), staleRevision, true);
+    const revision = this.#storedRevisionOf(id);
+    if (revision < 0) return false;
+    this.records.viewOf(id).setFloat64(4 * this.records.payloadOf(id), -1 - revision, true);
     return true;
   }
 
   revisionOf(id: number): number {
-    return this.records.viewOf(id).getFloat64(4 * this.records.payloadOf(id), true);
+    const revision = this.#storedRevisionOf(id);
+    return revision < 0 ? -1 - revision : revision;
   }
 
   /** The number of words, or `failed`. */
@@ -158,6 +160,10 @@ export class Documents {
     return undefined;
   }
 
+  #storedRevisionOf(id: number): number {
+    return this.records.viewOf(id).getFloat64(4 * this.records.payloadOf(id), true);
+  }
+
   #header(id: number, offset: number): number {
     return this.records.wordsOf(id)[this.records.payloadOf(id) + offset]!;
   }
@@ -185,7 +191,6 @@ function seekEntry(words: Int32Array, start: number, term: number): number {
   return start + low * entryWords;
 }
 
-const staleRevision = -1;
 const expiredFieldsAt = 2;
 const lengthAt = 3;
 const entryCountAt = 4;

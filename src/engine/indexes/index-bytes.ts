@@ -6,7 +6,7 @@ export class IndexBytes {
   resident = 0;
   /** The part of `resident` that holds marks. */
   marks = 0;
-  /** The indexes with enough gaps for defragmentation to start. */
+  /** The indexes with garbage, or with enough gaps for defragmentation to start. */
   readonly fragmented: Set<SearchIndex> = new Set();
   #gaps = 0;
   /** The part of `#gaps` that is too small, in each index, for defragmentation to release it. */
@@ -27,7 +27,7 @@ export class IndexBytes {
     this.marks += sign * index.marks.usedBytes;
     this.#gaps += sign * gapBytes;
     this.#keptGaps += sign * Math.min(gapBytes, keptGapBytesMax);
-    if (sign > 0 && gapBytes >= wasteBytesMin) this.fragmented.add(index);
+    if (sign > 0 && (gapBytes >= wasteBytesMin || index.hasGarbage)) this.fragmented.add(index);
     else if (sign > 0) this.fragmented.delete(index);
   }
 }

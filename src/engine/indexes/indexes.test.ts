@@ -225,7 +225,7 @@ test("the heap and the work of a query are limited", () => {
     for (const reply of [count("x", 100), count("word*")])
       assert.match(reply, /^-TOO_LARGE FT.SEARCH needs too much memory/);
   }
-  using _ = lowerLimits({ atOnceWorkMax: 10_000 });
+  using _ = lowerLimits({ slicedWorkMax: 10_000 });
   assert.equal(count("word7"), "1");
   assert.match(count("x"), /^-TOO_LARGE FT.SEARCH would take longer/);
 });

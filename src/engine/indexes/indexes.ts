@@ -4,6 +4,7 @@ import type { Keyspace } from "../storage/keys/keyspace.ts";
 import type { Arena } from "../storage/memory/arena.ts";
 import { readKeyOf } from "../storage/memory/record-key.ts";
 import { Span } from "../storage/trees/item.ts";
+import type { ContentReader } from "./content-reader.ts";
 import type { DefinitionSource, IndexDefinition } from "./definition.ts";
 import { IndexBytes } from "./index-bytes.ts";
 import { IndexPages, newSmallPages } from "./index-pages.ts";
@@ -98,7 +99,8 @@ export class Indexes {
 
   /** Notes that the record of a collection in `keyspace` is about to change. */
   mark(handle: number): void {
-    this.#prefixes.forEachOwner(readKeyOf(this.keyspace!.arena, handle, marked), this.#markIn);
+    readKeyOf(this.keyspace!.arena, handle, marked);
+    this.#prefixes.forEachOwner(marked, (index) => this.#markIn(index, handle));
     // A transaction can leave any number of marks. Building an index again then takes no memory, and little more time.
     if (this.#bytes.marks > limits.indexMarkBytesMax + this.#bytes.resident * markShare)
       this.#discardMostMarked();
@@ -112,15 +114,15 @@ export class Indexes {
     this.#definitions.changed.add(name);
   }
 
-  readonly #markIn = (index: SearchIndex, key: Span): void => {
+  #markIn(index: SearchIndex, handle: number): void {
     const { marks } = index;
     const { count, residentBytes, usedBytes } = marks;
     if (count === 0) this.#marked.add(index);
-    index.mark(key);
+    index.mark(marked, handle);
     this.#bytes.resident += marks.residentBytes - residentBytes;
     this.#bytes.marks += marks.usedBytes - usedBytes;
     this.#credit += stepsPerMark;
-  };
+  }
 
   /** Notes the size of writes that are about to be executed. */
   noteWrites(bytes: number): void {
@@ -138,6 +140,12 @@ export class Indexes {
   open({ name }: IndexDefinition): SearchIndex {
     this.#follow();
     return this.#contents.get(name)!.index;
+  }
+
+  /** Closes a pinned reader of an index, and schedules the removal of what was kept for it. */
+  release(index: SearchIndex, reader: ContentReader): void {
+    reader.close();
+    if (index.hasGarbage) this.#bytes.fragmented.add(index);
   }
 
   /** Processes the marks of an index for about `markSteps`, and continues its build for one slice. Also excludes what has expired. */

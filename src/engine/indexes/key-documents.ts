@@ -1,11 +1,13 @@
+import { copyToKeep } from "../../base/memory/allocations.ts";
 import { documentHeadBytes } from "../../json/document.ts";
+import { endOf } from "../../json/node.ts";
 import { isStagingName } from "../../protocol/staging-name.ts";
-import type { Document, HashDocument } from "../../search/document.ts";
+import type { Bytes, Document, HashDocument, JsonDocument } from "../../search/document.ts";
 import type { Schema } from "../../search/schema.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
 import { bytesOf, valueStart } from "../storage/memory/record.ts";
 import { readKeyOf } from "../storage/memory/record-key.ts";
-import { kindOf, kinds, typedHeadBytes } from "../storage/trees/head.ts";
+import { kindOf, kinds, mayHaveFieldTtls, typedHeadBytes } from "../storage/trees/head.ts";
 import { Span } from "../storage/trees/item.ts";
 import { Hash } from "../structures/collections/hash.ts";
 import { TextSpan } from "./text-span.ts";
@@ -34,31 +36,89 @@ function isPrefixOfKey(prefix: string): boolean {
   return true;
 }
 
-/** Opens the record of a hash or a JSON document. That does not count as an access. */
-export function openDocument(keyspace: Keyspace, handle: number): Document {
-  if (hash.elements.openRecord(keyspace, handle)) return openHash;
-  const { arena } = keyspace;
+/** Whether a field with a deadline, which is 0 for none, is missing. */
+export type IsExpired = (deadline: number) => boolean;
+
+/** Opens the record of a hash or a JSON document, by default at the current time. That does not count as an access. */
+export function openDocument(keyspace: Keyspace, handle: number, isExpired?: IsExpired): Document {
+  return hashDocument.open(keyspace, handle, isExpired) ? hashDocument : openJson(keyspace, handle);
+}
+
+/** Like `openDocument`, for a result that stays valid. */
+export function copyDocument(keyspace: Keyspace, handle: number, isExpired: IsExpired): Document {
+  const document = openDocument(keyspace, handle, isExpired);
+  if (document.keyType === "JSON") {
+    const { bytes, root } = document;
+    return { keyType: "JSON", bytes: copyToKeep(bytes.subarray(root, endOf(bytes, root))), root: 0 };
+  }
+  const values = new Map<string, string>();
+  document.forEach((name, value) => void values.set(textOf(name), textOf(value)));
+  return {
+    keyType: "HASH",
+    get: (name) => (values.has(name) ? bytesOfText(values.get(name)!) : undefined),
+    forEach: (visit) => values.forEach((value, name) => void visit(bytesOfText(name), bytesOfText(value))),
+  };
+}
+
+/** Estimates the memory that `copyDocument` takes. */
+export function bytesOfCopy(keyspace: Keyspace, handle: number): number {
+  const document = openDocument(keyspace, handle);
+  if (document.keyType === "JSON") return copyBytes + endOf(document.bytes, document.root) - document.root;
+  const { bytes, count } = hashDocument.hash.elements;
+  return copyBytes + bytes + count * copiedFieldBytes;
+}
+
+function openJson({ arena }: Keyspace, handle: number): JsonDocument {
   const root = valueStart(arena, handle) + typedHeadBytes + documentHeadBytes;
   return { keyType: "JSON", bytes: bytesOf(arena, handle), root };
 }
 
-const openHash: HashDocument = {
-  keyType: "HASH",
-  get(name) {
-    if (!hash.find(wanted.write(name))) return undefined;
-    hash.readValue(value);
+class StoredHash implements HashDocument {
+  readonly keyType = "HASH";
+  readonly hash: Hash = new Hash();
+  #isExpired: IsExpired | undefined;
+
+  /** Returns false if the record is no hash. */
+  open(keyspace: Keyspace, handle: number, isExpired: IsExpired | undefined): boolean {
+    this.#isExpired = mayHaveFieldTtls(keyspace.arena, handle) ? isExpired : undefined;
+    return this.hash.elements.openRecord(keyspace, handle);
+  }
+
+  get(name: string): Bytes | undefined {
+    const { elements } = this.hash;
+    elements.item.key.assign(wanted.write(name));
+    if (!elements.find() || !this.#isLive()) return undefined;
+    this.hash.readValue(value);
     return value;
-  },
-  forEach(visit) {
-    for (let hasField = hash.first(); hasField; hasField = hash.next()) {
+  }
+
+  forEach(visit: (name: Bytes, value: Bytes) => void): void {
+    const { hash } = this;
+    for (hash.elements.seekRank(0); hash.elements.isAtElement; hash.elements.forward()) {
+      if (!this.#isLive()) continue;
       hash.readField(field);
       hash.readValue(value);
       visit(field, value);
     }
-  },
-};
+  }
 
-const hash = new Hash();
+  #isLive(): boolean {
+    return this.#isExpired === undefined ? this.hash.isLive : !this.#isExpired(this.hash.deadline);
+  }
+}
+
+function textOf({ bytes, from, to }: Bytes): string {
+  return bytes.toString("latin1", from, to);
+}
+
+function bytesOfText(text: string): Bytes {
+  return { bytes: Buffer.from(text, "latin1"), from: 0, to: text.length };
+}
+
+/** The heap of a copy, and of each of its fields, apart from their bytes. */
+const copyBytes = 400;
+const copiedFieldBytes = 80;
+const hashDocument = new StoredHash();
 const key = new Span();
 const wanted = new TextSpan();
 const field = new Span();

@@ -30,6 +30,7 @@ export class NamedRecords {
   #freeIds = new Int32Array(idsMin);
   /** An exclusive upper bound of the IDs. */
   idLimit = 1;
+  #freeCount = 0;
 
   constructor({ pages, segments, context, hashKey }: Memory) {
     this.#arena = new Arena(pages);
@@ -44,6 +45,7 @@ export class NamedRecords {
     this.#key1 = hashKey[1];
   }
 
+  /** The number of records that are found by name. */
   get size(): number {
     return this.#index.size;
   }
@@ -58,7 +60,7 @@ export class NamedRecords {
   }
 
   has(id: number): boolean {
-    return this.#handles[id] !== 0;
+    return id < this.idLimit && this.#handles[id] !== 0;
   }
 
   hash({ view, from, to }: Span): number {
@@ -82,8 +84,7 @@ export class NamedRecords {
   /** Adds a record for a new name, with an undefined payload of `words` words, and returns its ID. */
   add(name: Span, hash: number, words: number): number {
     const arena = this.#arena;
-    const freeCount = this.idLimit - 1 - this.size;
-    const id = freeCount > 0 ? this.#freeIds[freeCount - 1]! : this.idLimit++;
+    const id = this.#freeCount > 0 ? this.#freeIds[--this.#freeCount]! : this.idLimit++;
     if (id === this.#handles.length) this.#handles = grown(this.#handles);
     const handle = arena.allocate(headerBytes + 4 * (wordsFor(name.length) + words));
     const header = wordsOf(arena, handle);
@@ -99,14 +100,20 @@ export class NamedRecords {
   }
 
   remove(id: number): void {
-    const handle = this.#handles[id]!;
-    const freeCount = this.idLimit - 1 - this.size;
-    if (freeCount === this.#freeIds.length) this.#freeIds = grown(this.#freeIds);
-    this.#freeIds[freeCount] = id;
+    this.unlink(id);
+    if (this.#freeCount === this.#freeIds.length) this.#freeIds = grown(this.#freeIds);
+    this.#freeIds[this.#freeCount++] = id;
+    this.#arena.free(this.#handles[id]!);
     this.#handles[id] = 0;
-    this.#index.remove(wordsOf(this.#arena, handle)[firstWord(handle) + 1]!, id);
-    this.#arena.free(handle);
-    if (this.size === 0) this.clear();
+    if (this.#freeCount === this.idLimit - 1) this.clear();
+  }
+
+  /** Frees the name of a record for another one. Its ID stays valid. */
+  unlink(id: number): void {
+    const words = this.wordsOf(id);
+    const at = firstWord(this.#handles[id]!) + 1;
+    if (words[at] !== noHash) this.#index.remove(words[at]!, id);
+    words[at] = noHash;
   }
 
   /** Gives a record the slot for a payload of `words` words, of which the first `keptWords` are preserved. */
@@ -162,6 +169,7 @@ export class NamedRecords {
     this.#handles = new Int32Array(idsMin);
     this.#freeIds = new Int32Array(idsMin);
     this.idLimit = 1;
+    this.#freeCount = 0;
   }
 
   #move(id: number, bytes: number, keptBytes: number): void {
@@ -193,6 +201,8 @@ function grown(ids: Int32Array): Int32Array<ArrayBuffer> {
   return larger;
 }
 
+/** The hash of an unlinked record. Those of names are not negative. */
+const noHash = -1;
 const headerBytes = 12;
 const idsMin = 16;
 const moved = new Span();

@@ -10,7 +10,7 @@ function entriesOf(
   for (const space of [1, 2, 3]) for (const [id, value] of values.entries()) entries.add(space, value, id);
   return (min, max) => {
     const ids: number[] = [];
-    entries.forEach(2, min, max, (id) => ids.push(id));
+    Array.from(entries.forEach(2, min, max, (id) => ids.push(id)));
     assert.equal(entries.count(2, min, max), ids.length);
     return ids.sort((a, b) => a - b);
   };

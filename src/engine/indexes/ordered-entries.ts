@@ -1,3 +1,5 @@
+import { limits } from "../../base/limits.ts";
+import type { Batches } from "../../search/evaluation/reader.ts";
 import { Item, type Shape, Span } from "../storage/trees/item.ts";
 import { setScore } from "../storage/trees/scores.ts";
 import { SideTree } from "../storage/trees/side-tree.ts";
@@ -45,17 +47,26 @@ export class OrderedEntries {
     return Math.max(0, end - this.#rankOf(space, min, 0));
   }
 
-  /** Visits the entries that `count` counts, with the bytes of their values. `visit` must not use this object. */
-  forEach(space: number, min: Value, max: Value, visit: (id: number, value: Span) => void): void {
+  /**
+   * Visits the entries that `count` counts, with the bytes of their values, and yields the size of each batch. `visit` must
+   * not use this object. An entry that exists throughout is visited once, even if others change between batches.
+   */
+  *forEach(space: number, min: Value, max: Value, visit: (id: number, value: Span) => void): Batches {
     const tree = this.#tree;
     // Counting leaves the cursor on the first entry.
-    for (let left = this.count(space, min, max); left > 0; left--) {
-      tree.settle();
-      const { leaf } = tree;
-      leaf.readKey(leaf.at, found);
-      leaf.forward();
-      found.to -= 4;
-      visit(found.view.getInt32(found.to), found);
+    for (let left = this.count(space, min, max); left > 0;) {
+      const count = Math.min(left, limits.elementsPerSlice);
+      for (let i = 0; i < count; i++) {
+        this.#readEntry();
+        found.to -= 4;
+        visit(found.view.getInt32(found.to), found);
+      }
+      const next = count < left ? this.#readEntry().copy() : undefined;
+      yield count;
+      if (next === undefined || tree.count === 0) return;
+      const end = this.#rankOf(space, max, afterAll.length);
+      tree.seek(itemOf(space, next.copy(key)));
+      left = end - tree.rank;
     }
   }
 
@@ -65,6 +76,15 @@ export class OrderedEntries {
 
   clear(): void {
     this.#side.clear();
+  }
+
+  /** Points `found` at the entry of the cursor, and moves that on. */
+  #readEntry(): Span {
+    this.#tree.settle();
+    const { leaf } = this.#tree;
+    leaf.readKey(leaf.at, found);
+    leaf.forward();
+    return found;
   }
 
   #rankOf(space: number, value: Value, padding: number): number {

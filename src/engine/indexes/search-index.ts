@@ -3,7 +3,7 @@ import { Meter } from "../../base/meter.ts";
 import { isStagingName } from "../../protocol/staging-name.ts";
 import { type Analysis, analyze } from "../../search/analysis.ts";
 import { SearchError } from "../../search/errors.ts";
-import { type IndexReader, spaces } from "../../search/evaluation/reader.ts";
+import { spaces } from "../../search/evaluation/reader.ts";
 import type { IndexStatistics } from "../../search/replies/info.ts";
 import type { Schema } from "../../search/schema.ts";
 import { checkOverdueFields } from "../storage/keys/expired-keys.ts";
@@ -69,6 +69,12 @@ export class SearchIndex {
     return this.#pages.leastLeft > 2 * classes;
   }
 
+  /** Whether `compact` has to clean up after a query that ran in slices. */
+  get hasGarbage(): boolean {
+    const { views } = this.#content;
+    return views !== undefined && (views.garbage.length > 0 || views.isEmpty);
+  }
+
   get gapBytes(): number {
     return this.#content.gapBytes;
   }
@@ -87,15 +93,16 @@ export class SearchIndex {
     };
   }
 
-  /** Marks a key that is about to change, unless its document is already marked. */
-  mark(name: Span): void {
-    const { documents } = this.#content;
+  /** Marks a key that is about to change, unless its document is already marked. `handle` is its record. */
+  mark(name: Span, handle: number): void {
+    const { documents, views } = this.#content;
     const id = documents.records.find(name);
+    if (id !== 0) views?.keep(id, handle);
     if (id === 0 || documents.invalidate(id)) this.marks.push(name);
   }
 
   /** Returns a reader for one query. The index must be built, and have no marks. */
-  reader(): IndexReader {
+  reader(): ContentReader {
     return new ContentReader(this.#content, this.#keyspace);
   }
 
@@ -151,16 +158,17 @@ export class SearchIndex {
     const keyspace = this.#keyspace;
     const { estimate, wallAheadMs } = keyspace.context;
     if (keyspace.earliestDeadline > estimate) return true;
-    const { documents, ordered } = this.#content;
+    const { documents, ordered, views } = this.#content;
     // An absolute deadline is a negated wall time, so the deadlines that have passed form one range.
-    ordered.forEach(spaces.deadlines, -(estimate + wallAheadMs), estimate, (id) => {
-      if (this.marks.usedBytes >= limits.indexMarkBytesMax) return;
+    const due = ordered.forEach(spaces.deadlines, -(estimate + wallAheadMs), estimate, (id) => {
+      if (views?.shows(undefined, id) === false) return;
       const { bytes, from, to } = documents.records.readName(id, key);
       const handle = keyspace.peek(bytes, from, to);
       if (handle !== 0) checkOverdueFields(keyspace, handle);
       if (handle === 0 || !documents.hasVersion(id, this.#versionOf(handle))) this.marks.push(key);
     });
-    return this.marks.usedBytes < limits.indexMarkBytesMax;
+    for (const _ of due) if (this.marks.usedBytes >= limits.indexMarkBytesMax) return false;
+    return true;
   }
 
   /** Does one step that releases memory. Returns false if there is no such work. */

@@ -1,4 +1,4 @@
-import { spaces } from "../../search/evaluation/reader.ts";
+import { type Batches, spaces } from "../../search/evaluation/reader.ts";
 import { stemOf } from "../../search/text/stem.ts";
 import { Span } from "../storage/trees/item.ts";
 import { type Memory, NamedRecords } from "./named-records.ts";
@@ -64,8 +64,8 @@ export class Terms {
   }
 
   /** See `IndexReader.forEachTerm`. */
-  forEach(space: number, prefix: string, visit: (term: number, text: string) => void): void {
-    this.#ordered.forEach(space, prefix, prefix, (term, { bytes, from, to }) =>
+  forEach(space: number, prefix: string, visit: (term: number, text: string) => void): Batches {
+    return this.#ordered.forEach(space, prefix, prefix, (term, { bytes, from, to }) =>
       visit(term, to - from < orderedBytesMax ? bytes.toString("latin1", from, to) : this.textOf(term)),
     );
   }

@@ -3,71 +3,57 @@ import type { Hit, Results } from "../document.ts";
 import type { Distance, Request, Sort } from "../query.ts";
 import type { Schema } from "../schema.ts";
 import { readValues } from "../values.ts";
-import { type Condition, type Context, noMatch, stepsPerCandidate, stepsPerDocument } from "./condition.ts";
+import { forEachScore } from "./condition.ts";
+import { type Context, type Steps, stepsPerCandidate, stepsPerDocument } from "./context.ts";
 import { measuring, Planner } from "./plan.ts";
 import { Ranking, type RankValue } from "./ranking.ts";
 
 /** Finds, orders and pages the matches of a request. Throws what the context throws above its limits. */
-export function evaluate(context: Context, schema: Schema, request: Request): Results {
-  const { nearest, sort, offset, limit } = request;
-  const condition = new Planner(context, schema).conditionOf(request.query);
-  const ranking = new Ranking(context, limit === 0 ? 0 : offset + limit, sort?.isDescending === true);
-  const sortValueOf = sort && limit > 0 ? sortValues(context, sort) : undefined;
+export function* evaluate(context: Context, schema: Schema, request: Request): Steps<Results> {
+  const { sort, offset, limit } = request;
+  const ranking = new Ranking(context, offset + limit, sort?.isDescending === true);
+  const sortValueOf = sort && sortValues(context, sort);
   let total = 0;
-  const add = (id: number, rawScore: number, distance?: RankValue): void => {
-    const score = rawScore * schema.score || 0;
+  yield* forEachMatch(context, schema, request, (id, score, distance) => {
     total++;
-    ranking.add(id, score, sortValueOf === undefined ? (distance ?? -score) : sortValueOf(id));
-  };
-  if (nearest === undefined) forEachMatch(context, condition, add);
-  else {
-    const distanceOf = measuring(context, nearest.distance);
-    const neighbors = new Ranking(context, nearest.count, false);
-    forEachMatch(context, condition, (id, score) => {
-      const distance = distanceOf(id);
-      if (distance !== undefined) neighbors.add(id, score, distance);
-    });
-    for (const { id, score, value } of neighbors.sorted()) add(id, score, value);
-  }
+    if (limit > 0) ranking.add(id, score, sortValueOf === undefined ? (distance ?? -score) : sortValueOf(id));
+  });
   const measures = request.distances.map((distance) => [distance, measuring(context, distance)] as const);
-  const hits = ranking
-    .sorted()
-    .slice(offset)
-    .map(({ id, score }): Hit => {
-      const key = context.index.keyOf(id);
-      context.hold(hitBytes * (1 + measures.length) + key.length);
-      return { key, score, distances: measures.length === 0 ? noDistances : distancesOf(id, measures) };
-    });
+  const hits: Hit[] = [];
+  for (const { id, score } of (yield* ranking.sorted()).slice(offset)) {
+    const key = context.index.keyOf(id);
+    context.hold(hitBytes * (1 + measures.length) + key.length);
+    context.meter.spend(stepsPerHit);
+    hits.push({ id, key, score, distances: measures.length === 0 ? noDistances : distancesOf(id, measures) });
+    if (context.isDue()) yield;
+  }
   return { total, hits };
 }
 
-function forEachMatch(
-  { index, meter }: Context,
-  condition: Condition,
-  visit: (id: number, score: number) => void,
-): void {
-  // Raising the limit in steps keeps an expensive estimate from running while another operand has fewer candidates.
-  let limit = firstLimit;
-  let candidates = condition.estimate(limit);
-  for (; candidates > limit; candidates = condition.estimate(limit)) limit *= limitFactor;
-  const test = (id: number): void => {
-    meter.spend(stepsPerCandidate);
-    const score = condition.score(id);
-    if (score !== noMatch) visit(id, score);
-  };
-  meter.spend(candidates * stepsPerListedCandidate);
-  if (candidates * idsPerSetEntry < index.idLimit) {
-    const ids = new Set<number>();
-    condition.forEachCandidate((id) => ids.add(id));
-    for (const id of ids) test(id);
+/** Visits the matches of a query in no particular order, or its nearest neighbors by distance. */
+export function* forEachMatch(
+  context: Context,
+  schema: Schema,
+  { query, nearest }: Pick<Request, "query" | "nearest">,
+  visit: (id: number, score: number, distance: number | undefined) => void,
+): Steps {
+  const condition = new Planner(context, schema).conditionOf(query);
+  const scaled = (score: number): number => score * schema.score || 0;
+  if (nearest === undefined) {
+    yield* forEachScore(context, condition, (id, score) => visit(id, scaled(score), undefined));
     return;
   }
-  // The order of IDs is mostly that of the documents in memory, which avoids cache misses.
-  const bits = new Int32Array((index.idLimit >>> 5) + 1);
-  condition.forEachCandidate((id) => (bits[id >>> 5]! |= 1 << id));
-  for (let word = 0; word < bits.length; word++)
-    for (let rest = bits[word]!; rest !== 0; rest &= rest - 1)
-      test(32 * word + 31 - Math.clz32(rest & -rest));
+  const distanceOf = measuring(context, nearest.distance);
+  const neighbors = new Ranking(context, nearest.count, false);
+  yield* forEachScore(context, condition, (id, score) => {
+    const distance = distanceOf(id);
+    if (distance !== undefined) neighbors.add(id, score, distance);
+  });
+  for (const { id, score, value } of yield* neighbors.sorted()) {
+    context.meter.spend(stepsPerCandidate);
+    visit(id, scaled(score), value as number);
+    if (context.isDue()) yield;
+  }
 }
 
 function sortValues(context: Context, { by }: Sort): (id: number) => RankValue {
@@ -83,7 +69,7 @@ function sortValues(context: Context, { by }: Sort): (id: number) => RankValue {
       return stored.bytes.toString("latin1", stored.from, stored.to);
     };
   return (id) => {
-    const values = readValues(by, index.open(index.keyOf(id)), meter);
+    const values = readValues(by, index.open(id), meter);
     meter.spend(stepsPerDocument);
     return values && sortTextOf(by, values);
   };
@@ -102,9 +88,5 @@ function distancesOf(
 }
 
 const noDistances: Hit["distances"] = new Map();
-const firstLimit = 64;
-const limitFactor = 8;
-/** Adding an ID to a set takes about as long as clearing the bits of this many. */
-const idsPerSetEntry = 256;
-const stepsPerListedCandidate = 15;
+const stepsPerHit = 300;
 const hitBytes = 150;

@@ -4,19 +4,8 @@ import { stemOf } from "../text/stem.ts";
 import { splitWords } from "../text/words.ts";
 import { readValues } from "../values.ts";
 import { distanceFrom } from "../vectors/distance.ts";
-import {
-  allOf,
-  anyOf,
-  type Condition,
-  type Context,
-  noMatch,
-  refined,
-  scanning,
-  stepsPerDocument,
-  stepsPerTerm,
-  stepsPerTest,
-  stepsPerTextByte,
-} from "./condition.ts";
+import { allOf, anyOf, type Condition, known, noMatch, refined, scanning } from "./condition.ts";
+import { type Context, stepsPerDocument, stepsPerTerm, stepsPerTest, stepsPerTextByte } from "./context.ts";
 import { cellsCovering, isInCircle } from "./locations.ts";
 import { spaceOf, spaces, type Weights } from "./reader.ts";
 import { PatternCondition, type Scope, TermCondition } from "./terms.ts";
@@ -41,19 +30,16 @@ export class Planner {
       case "none":
         return anyOf(context, []);
       case "and":
-        return allOf(
-          context,
-          query.operands.map((operand) => this.conditionOf(operand)),
-        );
+        return this.#intersection(query.operands);
       case "or":
         return this.#union(query.operands);
       case "not": {
         const operand = this.conditionOf(query.operand);
-        return scanning(context, (id) => (operand.score(id) === noMatch ? 0 : noMatch));
+        return scanning(context, (id) => (operand.score(id) === noMatch ? 0 : noMatch), operand);
       }
       case "optional": {
         const operand = this.conditionOf(query.operand);
-        return scanning(context, (id) => Math.max(operand.score(id), 0));
+        return scanning(context, (id) => Math.max(operand.score(id), 0), operand);
       }
       case "weight":
         return refined(this.conditionOf(query.operand), (_, score) => score * query.weight || 0);
@@ -79,6 +65,17 @@ export class Planner {
         return scanning(context, (id) => ((distanceOf(id) ?? Number.NaN) <= query.radius ? 0 : noMatch));
       }
     }
+  }
+
+  /** Negated operands become one negated union, so that a list of exclusions takes linear time too. */
+  #intersection(operands: readonly Query[]): Condition {
+    const required: Query[] = operands.filter(({ kind }) => kind !== "not");
+    const excluded = operands.flatMap((operand) => (operand.kind === "not" ? [operand.operand] : []));
+    if (excluded.length > 0) required.push({ kind: "not", operand: { kind: "or", operands: excluded } });
+    return allOf(
+      this.#context,
+      required.map((operand) => this.conditionOf(operand)),
+    );
   }
 
   /** The tags of one field become one condition, so that testing a document does not take longer with their number. */
@@ -112,7 +109,7 @@ export class Planner {
     }
     return anyOf(
       context,
-      terms.filter((term) => term.estimate() > 0),
+      terms.filter((term) => term.count > 0),
     );
   }
 
@@ -134,7 +131,7 @@ export class Planner {
     };
     return refined(allOf(this.#context, terms), (id, score) => {
       meter.spend(stepsPerDocument);
-      const document = index.open(index.keyOf(id));
+      const document = index.open(id);
       return fields.some((field) => readValues(field, document, meter)?.texts.some(hasPhrase))
         ? score
         : noMatch;
@@ -155,15 +152,21 @@ export class Planner {
     bytes: number,
     test: (view: DataView, at: number) => boolean,
   ): Condition {
-    const { index, meter, hold } = this.#context;
+    const context = this.#context;
+    const { index, meter, hold } = context;
     meter.spend(ranges.length * 4 * stepsPerTerm);
     hold(ranges.length * rangeBytes);
     const count = ranges.reduce((sum, [min, max]) => sum + index.countInRange(field, min, max), 0);
     return {
-      estimate: () => count,
-      forEachCandidate(visit) {
-        for (const [min, max] of ranges) index.forEachInRange(field, min, max, visit);
+      estimate: () => known(count),
+      *forEachCandidate(visit) {
+        for (const [min, max] of ranges)
+          for (const visited of index.forEachInRange(field, min, max, visit)) {
+            meter.spend(stepsPerTerm + visited * stepsPerTest);
+            if (context.isDue()) yield;
+          }
       },
+      prepare: () => known(undefined),
       score(id) {
         const stored = index.storedOf(id, field);
         if (stored === undefined) return noMatch;

@@ -1,4 +1,5 @@
-import type { Context } from "./condition.ts";
+import type { Context, Steps } from "./context.ts";
+import { FirstItems } from "./sorting.ts";
 
 /** What a match is ordered by. All values of one ranking have the same type, or are undefined. */
 export type RankValue = number | string | undefined;
@@ -9,38 +10,32 @@ export interface Ranked {
   value: RankValue;
 }
 
-/** Keeps the first `count` matches in the order of README.md, with memory for about twice that many. */
+/** Keeps the first `count` matches in the order of README.md. */
 export class Ranking {
   readonly #context: Context;
-  readonly #count: number;
   readonly #direction: number;
-  readonly #kept: Ranked[] = [];
-  /** The last of the first `count` matches when they were last sorted. A match that follows it is dropped at once. */
-  #last: Ranked | undefined;
-  readonly #offered: Ranked = { id: 0, score: 0, value: undefined };
+  readonly #kept: FirstItems<Ranked>;
+  /** The match that was dropped last. Its object is used for the next one. */
+  #spare: Ranked | undefined;
 
   constructor(context: Context, count: number, isDescending: boolean) {
     this.#context = context;
-    this.#count = count;
     this.#direction = isDescending ? -1 : 1;
+    this.#kept = new FirstItems(count, this.#compare);
   }
 
   add(id: number, score: number, value: RankValue): void {
-    if (this.#count === 0) return;
-    if (this.#last !== undefined) {
-      this.#offered.id = id;
-      this.#offered.value = value;
-      if (this.#compare(this.#offered, this.#last) > 0) return;
-    }
-    this.#context.hold(bytesOf(value));
-    if (this.#kept.push({ id, score, value }) >= 2 * this.#count + batchMin) this.sorted();
+    const match = this.#spare ?? { id, score, value };
+    match.id = id;
+    match.score = score;
+    match.value = value;
+    const dropped = this.#kept.add(match);
+    this.#spare = dropped;
+    if (dropped !== match) this.#context.hold(bytesOf(match) - (dropped ? bytesOf(dropped) : 0));
   }
 
-  sorted(): readonly Ranked[] {
-    const kept = this.#kept.sort(this.#compare);
-    for (const { value } of kept.splice(this.#count)) this.#context.hold(-bytesOf(value));
-    this.#last = kept[this.#count - 1];
-    return kept;
+  sorted(): Steps<Ranked[]> {
+    return this.#kept.sorted(this.#context);
   }
 
   readonly #compare = (a: Ranked, b: Ranked): number => {
@@ -55,11 +50,9 @@ export class Ranking {
   };
 }
 
-function bytesOf(value: RankValue): number {
+function bytesOf({ value }: Ranked): number {
   return rankedBytes + (typeof value === "string" ? value.length : 0);
 }
 
 const rankedBytes = 100;
 const stepsPerComparison = 40;
-/** The fewest matches that are worth sorting. */
-const batchMin = 64;

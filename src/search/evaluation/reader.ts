@@ -2,7 +2,7 @@ import type { Bytes, Document } from "../document.ts";
 import type { Field } from "../schema.ts";
 
 /**
- * The content of an index. Documents and terms have positive IDs, which differ between members, so no result may depend
+ * The content of an index in one state. Documents and terms have positive IDs, which differ between members, so no result may depend
  * on them or on the order of a visit.
  */
 export interface IndexReader {
@@ -11,23 +11,24 @@ export interface IndexReader {
   readonly idLimit: number;
   /** The number of words in all documents. */
   readonly totalLength: number;
-  forEachDocument(visit: Visit): void;
+  /** Whether an ID is that of a document. The methods that list documents may visit other IDs too. */
+  has(id: number): boolean;
 
-  /** Returns the ID of a term, or 0 if the index does not have it. */
+  /** Returns the ID of a term, or 0 if no document has it. */
   findTerm(space: number, text: string): number;
   /** Returns the text of a term, or undefined if it belongs to another space. */
   textOf(term: number, space: number): string | undefined;
-  /** Returns the number of terms that `forEachTerm` visits. */
+  /** Estimates the number of terms that `forEachTerm` visits. */
   countTerms(space: number, prefix: string): number;
   /** Visits the words or tags that begin with a prefix, and possibly others. */
-  forEachTerm(space: number, prefix: string, visit: (term: number, text: string) => void): void;
+  forEachTerm(space: number, prefix: string, visit: (term: number, text: string) => void): Batches;
   countWith(term: number): number;
   forEachWith(term: number, visit: Visit): void;
 
-  /** Counts the values of a NUMERIC field, or the cells of a GEO field, between two inclusive bounds. */
+  /** Returns an upper bound of the values of a NUMERIC field, or the cells of a GEO field, between two inclusive bounds. */
   countInRange(field: Field, min: number, max: number): number;
   /** Visits the document of each value that `countInRange` counts. */
-  forEachInRange(field: Field, min: number, max: number, visit: Visit): void;
+  forEachInRange(field: Field, min: number, max: number, visit: Visit): Batches;
 
   /** Returns the weighted number of occurrences of a term in a document, or -1 if none of the fields has it. */
   frequencyOf(id: number, term: number, weights: Weights): number;
@@ -43,10 +44,13 @@ export interface IndexReader {
   revisionOf(id: number): number;
   keyOf(id: number): string;
   compareKeys(a: number, b: number): number;
-  open(key: string): Document;
+  open(id: number): Document;
 }
 
 export type Visit = (id: number) => void;
+
+/** A visit that is made by iterating. It reports the size of each batch, after which other commands may execute. */
+export type Batches = Iterable<number>;
 
 /** The weights of the queried fields, by field ID. */
 export type Weights = ReadonlyMap<number, number>;

@@ -1,6 +1,7 @@
 import type { Pattern } from "../query.ts";
 import { matcherOf } from "../text/patterns.ts";
-import { type Condition, type Context, noMatch, stepsPerTerm, stepsPerTest } from "./condition.ts";
+import { type Condition, known, noMatch } from "./condition.ts";
+import { type Context, type Steps, stepsPerTerm, stepsPerTest } from "./context.ts";
 import { spaces, type Visit, type Weights } from "./reader.ts";
 
 /** Where a condition looks for terms. */
@@ -11,10 +12,11 @@ export interface Scope {
 
 /** Matches the documents that have one term. */
 export class TermCondition implements Condition {
+  /** The number of documents that have the term in any field. */
+  readonly count: number;
   readonly #context: Context;
   readonly #weights: Weights;
   readonly #term: number;
-  readonly #count: number;
   readonly #rarity: number;
 
   constructor(context: Context, { space, weights }: Scope, text: string) {
@@ -22,20 +24,24 @@ export class TermCondition implements Condition {
     this.#context = context;
     this.#weights = weights;
     this.#term = context.index.findTerm(space, text);
-    this.#count = this.#term === 0 ? 0 : context.index.countWith(this.#term);
-    this.#rarity = rarityOf(context, space, this.#count);
+    this.count = this.#term === 0 ? 0 : context.index.countWith(this.#term);
+    this.#rarity = rarityOf(context, space, this.count);
   }
 
-  estimate(): number {
-    return this.#count;
+  estimate(): Steps<number> {
+    return known(this.count);
   }
 
-  forEachCandidate(visit: Visit): void {
-    if (this.#count > 0) this.#context.index.forEachWith(this.#term, visit);
+  forEachCandidate(visit: Visit): Steps {
+    return forEachWithAny(this.#context, this.count === 0 ? [] : [this.#term], visit);
+  }
+
+  prepare(): Steps {
+    return known(undefined);
   }
 
   score(id: number): number {
-    return this.#count === 0 ? noMatch : scoreOf(this.#context, id, this.#term, this.#weights, this.#rarity);
+    return this.count === 0 ? noMatch : scoreOf(this.#context, id, this.#term, this.#weights, this.#rarity);
   }
 }
 
@@ -52,6 +58,8 @@ export class PatternCondition implements Condition {
   #searchedTerms = 0;
   /** All selected terms, once the dictionary was searched. */
   #terms: Set<number> | undefined;
+  /** The sum of the documents of the selected terms that are known. */
+  #candidates = 0;
 
   constructor(context: Context, scope: Scope, patterns: readonly Pattern[]) {
     const { index, meter } = context;
@@ -69,17 +77,21 @@ export class PatternCondition implements Condition {
       this.#searchedTerms += index.countTerms(scope.space, prefix);
     }
     this.#exact.delete(0);
+    for (const term of this.#exact) this.#candidates += index.countWith(term);
   }
 
-  estimate(limit: number): number {
+  *estimate(limit: number): Steps<number> {
     if (this.#searchedTerms > limit * termsPerCandidate) return limit + 1;
-    let count = 0;
-    for (const term of this.#findTerms()) count += this.#context.index.countWith(term);
-    return count;
+    yield* this.#findTerms();
+    return this.#candidates;
   }
 
-  forEachCandidate(visit: Visit): void {
-    for (const term of this.#findTerms()) this.#context.index.forEachWith(term, visit);
+  *forEachCandidate(visit: Visit): Steps {
+    yield* forEachWithAny(this.#context, yield* this.#findTerms(), visit);
+  }
+
+  *prepare(tests: number): Steps {
+    if (this.#searchedTerms <= tests * this.#inexact.length) yield* this.#findTerms();
   }
 
   score(id: number): number {
@@ -89,6 +101,7 @@ export class PatternCondition implements Condition {
     const scores: number[] = [];
     const add = (term: number): void => {
       const score = scoreOf(context, id, term, weights, rarityOf(context, space, index.countWith(term)));
+      meter.spend(stepsPerScore);
       if (score !== noMatch) scores.push(score);
     };
     const terms = this.#inexact.length === 0 ? this.#exact : this.#terms;
@@ -112,17 +125,31 @@ export class PatternCondition implements Condition {
     return matches(text);
   }
 
-  #findTerms(): Set<number> {
+  *#findTerms(): Steps<Set<number>> {
     if (this.#terms !== undefined) return this.#terms;
+    const context = this.#context;
+    const { index } = context;
     const terms = new Set(this.#exact);
-    for (const pattern of this.#inexact)
-      this.#context.index.forEachTerm(this.#scope.space, pattern.prefix, (term, text) => {
-        if (!this.#matches(pattern, text)) return;
+    for (const pattern of this.#inexact) {
+      const add = (term: number, text: string): void => {
+        if (!this.#matches(pattern, text) || terms.has(term)) return;
         terms.add(term);
-        this.#context.hold(setEntryBytes);
-      });
+        this.#candidates += index.countWith(term);
+        context.hold(setEntryBytes);
+      };
+      for (const _ of index.forEachTerm(this.#scope.space, pattern.prefix, add)) if (context.isDue()) yield;
+    }
     this.#terms = terms;
     return terms;
+  }
+}
+
+function* forEachWithAny(context: Context, terms: Iterable<number>, visit: Visit): Steps {
+  const { index, meter } = context;
+  for (const term of terms) {
+    index.forEachWith(term, visit);
+    meter.spend(stepsPerTerm + index.countWith(term) * stepsPerListedId);
+    if (context.isDue()) yield;
   }
 }
 
@@ -153,4 +180,6 @@ const b = 0.5;
 /** Testing a candidate against a pattern takes about as long as searching this many terms of the dictionary. */
 const termsPerCandidate = 4;
 const stepsPerMatchedByte = 4;
+const stepsPerScore = 150;
+const stepsPerListedId = 15;
 const setEntryBytes = 40;

@@ -51,8 +51,10 @@ function search(
   const words = [query, ..."DIALECT 2 PARAMS 2 b".split(" "), blob(1), ...options.split(" ").filter(Boolean)];
   const request = parseRequest(words, schemas[document.keyType]);
   const distances = new Map(request.distances.map((distance) => [distance, Math.fround(0.1)]));
-  const results = { total: 7, hits: [{ key: "k\n", score: 0.5, distances }] };
-  return replyOf(protocol, (out) => writeResults(out, request, results, () => document, meter));
+  const results = { total: 7, hits: [{ id: 1, key: "k\n", score: 0.5, distances }] };
+  return replyOf(protocol, (out) => [
+    ...writeResults(out, request, results, () => document, { meter, isDue: () => true }),
+  ]);
 }
 
 test("a result in RESP2 is a key, then its score and attributes if they were requested", () => {

@@ -8,6 +8,7 @@ import { Printer } from "../../json/print.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { sortTextOf } from "../analysis.ts";
 import type { Bytes, Document, HashDocument, Hit, JsonDocument, Results } from "../document.ts";
+import type { Context, Steps } from "../evaluation/context.ts";
 import { keyIdentifier, type Location, type Request, type Returned } from "../query.ts";
 import { readValues } from "../values.ts";
 
@@ -29,18 +30,24 @@ const wholeJson: Returned = {
  * Writes the reply of FT.SEARCH. `open` returns the document of a hit, and is called only if the reply needs it. Throws
  * KvorumError if the reply exceeds the limits of `meter`, after which the caller must truncate the output.
  */
-export function writeResults(
+export function* writeResults(
   out: ReplyWriter,
   request: Request,
   { total, hits }: Results,
-  open: (key: string) => Document,
-  meter: Meter,
-): void {
+  open: (id: number) => Document,
+  { meter, isDue }: Pick<Context, "meter" | "isDue">,
+): Steps {
   const writer = new HitWriter(out, request, open, meter);
+  function* writeHits(): Steps {
+    for (const hit of hits) {
+      writer.write(hit);
+      if (isDue()) yield;
+    }
+  }
   if (out.protocol === 2) {
     out.array(1 + hits.length * (1 + writer.partsAfterKey));
     out.integer(total);
-    for (const hit of hits) writer.write(hit);
+    yield* writeHits();
     return;
   }
   out.map(5);
@@ -50,7 +57,7 @@ export function writeResults(
   out.simple("STRING");
   out.simple("results");
   out.array(hits.length);
-  for (const hit of hits) writer.write(hit);
+  yield* writeHits();
   out.simple("total_results");
   out.integer(total);
   out.simple("warning");
@@ -62,7 +69,7 @@ class HitWriter {
   readonly partsAfterKey: number;
   readonly #out: ReplyWriter;
   readonly #request: Request;
-  readonly #open: (key: string) => Document;
+  readonly #open: (id: number) => Document;
   readonly #meter: Meter;
   /** The attributes of RETURN, or else the distances, which precede the whole document. */
   readonly #listed: readonly Returned[];
@@ -73,7 +80,7 @@ class HitWriter {
   readonly #printer = new Printer();
   #bytes = 0;
 
-  constructor(out: ReplyWriter, request: Request, open: (key: string) => Document, meter: Meter) {
+  constructor(out: ReplyWriter, request: Request, open: (id: number) => Document, meter: Meter) {
     this.#out = out;
     this.#request = request;
     this.#open = open;
@@ -124,16 +131,16 @@ class HitWriter {
     else this.#string(typeof value === "number" ? `#${formatDigits(value, sortKeyDigits)}` : `$${value}`);
   }
 
-  #sortValueOf({ key, distances }: Hit): number | string | undefined {
+  #sortValueOf({ id, distances }: Hit): number | string | undefined {
     const by = this.#request.sort?.by;
     if (by === undefined || "vector" in by) return by && distances.get(by);
-    const values = readValues(by, this.#open(key), this.#meter);
+    const values = readValues(by, this.#open(id), this.#meter);
     return values && (values.numbers[0] ?? sortTextOf(by, values));
   }
 
   /** Writes the names and values of the attributes that a hit has, and returns their number. */
-  #writeAttributes({ key, distances }: Hit): number {
-    let document = this.#request.returned === undefined ? this.#open(key) : undefined;
+  #writeAttributes({ id, key, distances }: Hit): number {
+    let document = this.#request.returned === undefined ? this.#open(id) : undefined;
     const whole = document;
     let count = 0;
     for (const { name, source } of whole?.keyType === "JSON" ? this.#ofJson : this.#listed) {
@@ -141,7 +148,7 @@ class HitWriter {
       let value: Bytes | string | undefined;
       if ("vector" in source) value = this.#distanceText(distances.get(source));
       else {
-        document ??= this.#open(key);
+        document ??= this.#open(id);
         value =
           document.keyType === "HASH" ? document.get(source.identifier) : this.#jsonValue(document, source);
         if (source.identifier === keyIdentifier) value ??= key;

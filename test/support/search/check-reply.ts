@@ -1,16 +1,15 @@
 import { isDeepStrictEqual } from "node:util";
 import { Meter } from "../../../src/base/meter.ts";
-import type { State } from "../../../src/engine/state/state.ts";
+import { withoutPauses } from "../../../src/engine/executor/long/budget.ts";
 import type { Reply } from "../../../src/protocol/reply.ts";
 import { ReplyWriter } from "../../../src/protocol/reply-writer.ts";
 import type { Request } from "../../../src/search/query.ts";
 import { writeResults } from "../../../src/search/replies/results.ts";
-import type { Schema } from "../../../src/search/schema.ts";
 import { parseRequest } from "../../../src/search/syntax/request.ts";
 import { decode, show } from "../engine/harness.ts";
-import { documentsOf, type StoredDocument } from "./documents.ts";
 import { compareMatches, isSameScore, type Match, PlainEvaluation } from "./plain-evaluation.ts";
 import type { Words } from "./random-documents.ts";
+import type { ReadPoint } from "./read-point.ts";
 
 interface Page {
   readonly total: number;
@@ -22,46 +21,22 @@ interface Page {
   }[];
 }
 
-/** The state in which a query began. */
-export interface Arrival {
-  readonly revision: number;
-  /** The estimate of cluster time, which may be ahead of the log. */
-  readonly timeMs: number;
-}
-
-/**
- * Describes how the result of FT.SEARCH differs from the plain evaluation, or returns "" if it does not. `state` must
- * not have changed since the reply was written.
- */
-export function differenceOf(state: State, words: Words, reply: Reply, arrival: Arrival): string {
-  const [, name, ...rest] = words;
-  const index = state.indexes.find(name!);
-  if (index === undefined) return `${JSON.stringify(words)} has a result, but the index does not exist`;
-  const request = parseRequest(rest, index.schema);
-  const matches = new PlainEvaluation(index.schema, visibleDocuments(state, index.schema, arrival)).matches(
-    request,
-  );
+/** Describes how the result of FT.SEARCH differs from the plain evaluation, or returns "" if it does not. */
+export function differenceOf({ revision, index, documents }: ReadPoint, words: Words, reply: Reply): string {
+  const request = parseRequest(words.slice(2), index.schema);
+  const matches = new PlainEvaluation(index.schema, documents).matches(request);
   const problem = problemOf(request, matches, reply);
   if (problem === "") return "";
   const all = matches.map(
     ({ stored, score }) => `${stored.key} (revision ${stored.revision}, score ${score})`,
   );
   return [
-    `${problem} at revision ${state.revision}.`,
+    `${problem} at revision ${revision}.`,
     `  index: ${index.words.join(" ")}`,
     `  query: ${JSON.stringify(words)}`,
     `  reply: ${show(reply).slice(0, 1_000)}`,
     `  matches: ${all.join(", ").slice(0, 1_000)}`,
   ].join("\n");
-}
-
-/** What had expired when a query began stays expired for it. Writes between its slices may have an earlier time. */
-function visibleDocuments(state: State, schema: Schema, { revision, timeMs }: Arrival): StoredDocument[] {
-  if (timeMs <= state.now) return documentsOf(state, schema);
-  return [
-    ...documentsOf(state, schema, timeMs).filter((each) => each.revision <= revision),
-    ...documentsOf(state, schema).filter((each) => each.revision > revision),
-  ];
 }
 
 function problemOf(request: Request, matches: readonly Match[], reply: Reply): string {
@@ -90,9 +65,10 @@ function problemOf(request: Request, matches: readonly Match[], reply: Reply): s
 function replyOf(request: Request, matches: readonly Match[], protocol: number): Reply {
   const out = new ReplyWriter();
   out.protocol = protocol;
-  const hits = matches.map(({ stored: { key }, score, distances }) => ({ key, score, distances }));
-  const open = (key: string) => matches.find(({ stored }) => stored.key === key)!.stored.document;
-  writeResults(out, request, { total: 0, hits }, open, new Meter());
+  const hits = matches.map(({ stored: { key }, score, distances }, id) => ({ id, key, score, distances }));
+  const open = (id: number) => matches[id]!.stored.document;
+  const pace = { meter: new Meter(), isDue: () => false };
+  withoutPauses(writeResults(out, request, { total: 0, hits }, open, pace));
   return decode(out)[0]!;
 }
 

@@ -10,7 +10,7 @@ import { ReplyWriter } from "../../../src/protocol/reply-writer.ts";
 import { Chance } from "../chance.ts";
 import { argumentsOf, commandOf, decode, EngineClient, newestClient, show } from "../engine/harness.ts";
 import { loadedCopy } from "../engine/snapshot-chunks.ts";
-import { type Arrival, differenceOf } from "./check-reply.ts";
+import { differenceOf } from "./check-reply.ts";
 import { documentsOf } from "./documents.ts";
 import { PlainEvaluation } from "./plain-evaluation.ts";
 import {
@@ -23,6 +23,7 @@ import {
 } from "./random-documents.ts";
 import { drawRequest, drawSchema } from "./random-queries.ts";
 import { prefixes, WriteSource } from "./random-writes.ts";
+import { QueryTrace, type ReadPoint, readPointOf } from "./read-point.ts";
 
 export interface ModelOptions {
   readonly seed: number;
@@ -39,7 +40,7 @@ interface RunningQuery {
   readonly words: Words;
   readonly out: ReplyWriter;
   readonly slice: Slice;
-  readonly arrival: Arrival;
+  readonly trace: QueryTrace;
   /** The revision of the index for which the query was drawn. */
   readonly indexRevision: number;
 }
@@ -319,12 +320,12 @@ export class SearchModel {
     const { engine } = this.#busy;
     const out = new ReplyWriter();
     out.protocol = this.#random.pick([2, 3]);
-    const arrival = { revision: engine.revision, timeMs };
+    const trace = new QueryTrace(engine, words[1]!, timeMs);
     const indexRevision = engine.indexes.find(words[1]!)!.revision;
     this.#note([`at ${timeMs % 100_000}:`, ...words]);
-    const slice = read(engine, words, out, timeMs);
-    if (slice === true) this.#check(words, out, arrival);
-    else if (slice !== false) this.#running.push({ words, out, slice, arrival, indexRevision });
+    const slice = trace.during(() => read(engine, words, out, timeMs));
+    if (slice === true) this.#check(words, out, trace.readPoint!);
+    else if (slice !== false) this.#running.push({ words, out, slice, trace, indexRevision });
     else {
       assert.ok(timeMs > engine.now && engine.isDue(timeMs), "a query waits only for an expiry");
       this.#counts.count("query waits for an expiry");
@@ -334,22 +335,25 @@ export class SearchModel {
 
   #continueQueries(): void {
     const { engine } = this.#busy;
-    this.#running = this.#running.filter(({ words, out, slice, arrival, indexRevision }) => {
-      if (!slice()) return true;
+    this.#running = this.#running.filter(({ words, out, slice, trace, indexRevision }) => {
+      for (let slices = this.#random.pick([1, 1, 5, 30]); !trace.during(slice);)
+        if (--slices === 0) return true;
+      const { readPoint, arrival, attempts } = trace;
       if (engine.revision > arrival.revision) this.#counts.count("write between the slices of a query");
+      if (readPoint && engine.revision > readPoint.revision) this.#counts.count("result of an earlier state");
+      if (attempts > 1) this.#counts.count("query starts again");
       const isReplaced = engine.indexes.find(words[1]!)?.revision !== indexRevision;
-      if (!isReplaced || out.buffer[0] !== "-".charCodeAt(0)) this.#check(words, out, arrival);
+      if (!isReplaced || out.buffer[0] !== "-".charCodeAt(0)) this.#check(words, out, readPoint!);
       return false;
     });
   }
 
-  #check(words: Words, out: ReplyWriter, arrival: Arrival): void {
-    const { engine } = this.#busy;
+  #check(words: Words, out: ReplyWriter, readPoint: ReadPoint): void {
     const reply = decode(out)[0]!;
-    const difference = differenceOf(engine, words, reply, arrival);
+    const difference = differenceOf(readPoint, words, reply);
     assert.ok(difference === "", difference);
     if (Array.isArray(reply)) this.#counts.count(Number(reply[0]) > 1 ? "several results" : "few results");
-    if (engine.keyspaces[0]!.earliestDeadline <= engine.now) this.#counts.count("query before a removal");
+    if (readPoint.hasExpired) this.#counts.count("query before a removal");
   }
 
   #compareEngines(): void {
@@ -359,7 +363,7 @@ export class SearchModel {
     const [busy, quiet] = this.#clients.map(({ engine }) => answer(engine, words));
     const bytesOf = (out: ReplyWriter): string => out.buffer.toString("latin1", 0, out.length);
     assert.equal(bytesOf(busy!), bytesOf(quiet!));
-    this.#check(words, quiet!, { revision: 0, timeMs: 0 });
+    this.#check(words, quiet!, readPointOf(this.#busy.engine, words[1]!, { revision: 0, timeMs: 0 }));
   }
 
   #checkStatistics(): void {

@@ -15,7 +15,7 @@ export function orReject<Result>(x: Execution, run: () => Result): Result | unde
     if (!(error instanceof SearchError || error instanceof KvorumError)) throw error;
     x.extraWork += stepsPerThrow;
     x.out.truncate(start);
-    if (!refusesWork(x, 0))
+    if (!refusesWork(x, 0, !x.command.isWrite))
       x.out.error(error instanceof KvorumError ? `${error.code} ${error.message}` : error.message);
     return undefined;
   }

@@ -145,7 +145,7 @@ test("the work of a selective query does not depend on the number of documents",
   ];
   let count = 0;
   // Only a query that takes more steps than the limit fails.
-  using _ = lowerLimits({ atOnceWorkMax: 12_000 });
+  using _ = lowerLimits({ slicedWorkMax: 12_000 });
   for (; count < 1_000; count++)
     c.run(
       "HSET",
@@ -182,13 +182,17 @@ test("a query waits for the build and sees the writes between its slices, and FT
   assert.deepEqual(["indexing", "num_docs"].map(infoOf), [0, 100]);
 });
 
-test("a waiting query fails if its index is replaced", () => {
+test("a waiting query follows a replaced index, and fails if it is dropped", () => {
   using _ = lowerLimits({ indexStepsPerSlice: 1 });
   for (let i = 0; i < 100; i++) c.run("HSET", `k${i}`, "n", i);
   create("SCHEMA n NUMERIC");
-  const step = startRead("FT.SEARCH", "i", "*");
-  c.transaction(["FT.DROPINDEX", "i"], ["FT.CREATE", "i", "SCHEMA", "n", "TAG"]);
-  assert.equal(step(), "-i: no such index");
+  const [first, second] = [1, 2].map(() => startRead("FT.SEARCH", "i", "*", "LIMIT", "0", "0"));
+  c.transaction(["FT.DROPINDEX", "i"], ["FT.CREATE", "i", "PREFIX", 1, "k1", "SCHEMA", "n", "TAG"]);
+  let reply: string | undefined;
+  while (reply === undefined) reply = first!();
+  assert.equal(reply, "[11]");
+  c.run("FT.DROPINDEX", "i");
+  assert.equal(second!(), "-i: no such index");
 });
 
 for (const [how, elementsAtOnce] of [

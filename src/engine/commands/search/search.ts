@@ -1,10 +1,12 @@
-import { KvorumError } from "../../../base/errors.ts";
 import { limits } from "../../../base/limits.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
+import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
+import type { Context, Steps } from "../../../search/evaluation/context.ts";
 import { evaluate } from "../../../search/evaluation/evaluate.ts";
 import type { Request } from "../../../search/query.ts";
 import { writeInfo } from "../../../search/replies/info.ts";
 import { writeResults } from "../../../search/replies/results.ts";
+import type { Schema } from "../../../search/schema.ts";
 import { parseRequest } from "../../../search/syntax/request.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
@@ -14,8 +16,8 @@ import { isIndexed } from "../../indexes/key-documents.ts";
 import type { SearchIndex } from "../../indexes/search-index.ts";
 import type { State } from "../../state/state.ts";
 import { introducedIn } from "../../version.ts";
-import { meterOf } from "../json/execute.ts";
-import { noSuchIndex, orReject, requireIndex, wordsAfterName } from "./handler.ts";
+import { noSuchIndex, requireIndex } from "./handler.ts";
+import { runQuery } from "./query.ts";
 
 const read = { since: introducedIn.searchIndexes, allocates: "none", event: "none", isLongRequest } as const;
 
@@ -31,44 +33,12 @@ function isLongRequest({ indexes }: State, args: Arguments): boolean {
 }
 
 function search(x: Execution): void {
-  const definition = requireIndex(x);
-  if (definition === undefined) return;
-  const parse = (own: Execution): Request => parseRequest(wordsAfterName(own), definition.schema);
-  let request = orReject(x, () => parse(x));
-  if (request === undefined) return;
-  let markSteps = limits.indexStepsPerSlice;
-  inSlices(x, definition, (own, index) => {
-    const readiness = own.state.indexes.catchUp(index, markSteps);
-    if (readiness === "paused") own.out.error(pausedBuild);
-    else if (readiness === "ready") orReject(own, () => answer(own, index, request ?? parse(own)));
-    // Longer slices ensure that writers cannot keep the index behind forever.
-    else if (index.isBuilt) markSteps += limits.indexStepsPerSlice;
-    // A parsed query can take a hundred times the memory of its arguments, so a waiting one is parsed again.
-    request = undefined;
-    return readiness !== "behind";
-  });
+  runQuery(x, parseRequest, answer);
 }
 
-/** Evaluates a query and replies, in one step, so that both see the same keys. */
-function answer(x: Execution, searched: SearchIndex, request: Request): void {
-  if (x.state.context.metOverdue) return;
-  const index = searched.reader();
-  const meter = meterOf(x);
-  let bytesLeft = Math.min(x.state.limits.workingBytesMax, limits.searchHeapBytesMax);
-  const hold = (bytes: number): void => {
-    bytesLeft -= bytes;
-    if (bytesLeft < 0)
-      throw new KvorumError(
-        "TOO_LARGE",
-        "FT.SEARCH needs too much memory: use a lower LIMIT or a narrower query",
-      );
-  };
-  try {
-    const results = evaluate({ index, meter, hold }, searched.schema, request);
-    writeResults(x.out, request, results, (key) => index.open(key), meter);
-  } finally {
-    x.work += meter.steps;
-  }
+function* answer(context: Context, schema: Schema, request: Request, out: ReplyWriter): Steps {
+  const results = yield* evaluate(context, schema, request);
+  yield* writeResults(out, request, results, (id) => context.index.open(id), context);
 }
 
 /**
@@ -120,6 +90,3 @@ function inSlices(
     },
   });
 }
-
-const pausedBuild =
-  "OOM the index is incomplete, because its build has paused at 'maxmemory': free memory, raise the limit, or drop the index";
