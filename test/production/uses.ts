@@ -88,7 +88,8 @@ export const uses: Readonly<Record<string, Use>> = {
     rules: "+@all -@dangerous ~shop/*",
     async open(access) {
       const [writer, reader] = [kvClient(access, 0), kvClient(access, 1)];
-      const changes = (await reader.watch("shop/burst"))[Symbol.asyncIterator]();
+      const changes = reader.watch("shop/burst");
+      await changes.ready;
       const config = await writer.config("shop/");
       const work = async (round: number): Promise<void> => {
         await config.set("burst", round);

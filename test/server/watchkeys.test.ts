@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
+import { KvClient } from "../../src/client/api/client.ts";
 import type { Reply } from "../../src/protocol/reply.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { Conversation, local } from "../support/server/conversation.ts";
@@ -103,6 +104,21 @@ test("an invalid watch is answered immediately", async () => {
   // The history of a database begins with the first watch.
   await client.call("SELECT", "1");
   assert.match(String(await client.call("WATCHKEYS", "PREFIX", "a", "SINCE", "1")), /^-COMPACTED /);
+});
+
+test("KvClient repeats a watch whose start a stopping member interrupts", async (t) => {
+  await using client = new KvClient(`127.0.0.1:${node.port}`);
+  const { watches, clients } = node.server;
+  const start = watches.watch.bind(watches);
+  t.mock.method(watches, "watch").mock.mockImplementationOnce((range, from, listener) => {
+    for (const each of clients.values())
+      if (each.late.isBlocked) setImmediate(() => each.close("whenAnswered"));
+    return start(range, from, { ...listener, begun() {} });
+  });
+  await using changes = client.watch("interrupted");
+  await changes.ready;
+  await writer.call("SET", "interrupted", "1");
+  assert.equal((await changes.next()).value?.value, "1");
 });
 
 test("watches end with RESP3 and with RESET", async () => {

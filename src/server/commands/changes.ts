@@ -91,7 +91,9 @@ function watchkeys(client: ClientContext, args: Arguments): void {
    * removed.
    */
   let startingId = 0;
-  const interrupted = (): void => out.error("ERR the watch was ended before it began");
+  // A stopping member ends the wait, and the client must then try another one.
+  const interrupted = (): void =>
+    out.error("TRYAGAIN the watch was interrupted while starting: send it again");
   // Block the client, because the database's history may first have to be enabled through a log entry.
   late.block(0, interrupted, () => keyWatches.remove(startingId));
   whenReached(client, request.since, interrupted, (from) => {
