@@ -19,7 +19,7 @@ const quickDivisor = 20;
 
 export const search: Row = {
   name: "search",
-  work: "CPU time of vector and selective queries, and of writes beside an index; building an index of 1 million hashes; one warm node in memory on one core",
+  work: "CPU time of vector and selective queries, and of writes beside an index; waits beside long queries; building an index of 1 million hashes; one warm node in memory on one core",
   peer: "Redis' exact VSIM, a small index, or kvorum without an index",
   supportsBaseline: false,
   run: measure,
@@ -28,7 +28,7 @@ export const search: Row = {
 type Run = () => Promise<{ readonly cpuMicrosPerOp: number }>;
 
 async function measure(bench: Bench): Promise<Findings> {
-  const parts = { nearest, "selective query": selective, HSET: writes, build };
+  const parts = { nearest, "selective query": selective, "long query": longQueries, HSET: writes, build };
   const figures: Figure[] = [];
   for (const [label, part] of Object.entries(parts))
     if (bench.wants(label)) figures.push(...(await part(bench)));
@@ -39,6 +39,7 @@ async function measure(bench: Bench): Promise<Findings> {
       "The nearest 10 of 20,000 vectors of 768 are found by cosine distance. Redis has them in a vector set with NOQUANT, and searches with TRUTH.",
       "A document is a hash with a tag that ten documents share, a number, and ten words of 20,000 with a Zipf distribution.",
       "The selective query has a tag, a range that all documents are in, and the most frequent word. It compares 1 million documents with 10,000.",
+      "Beside each long query over 1 million documents, one client sends GET and another replaces a document, every millisecond. The figures are the time of the query, and the longest GET.",
       `Each HSET replaces all three values of one of 100,000 documents, from ${connections} connections with pipelines of ${pipelineLength}. A run ends with a query, so it includes all indexing.`,
       "The build runs in the background, while one client sends PING every millisecond. Its memory is the growth of used_memory, compared with that of the hashes.",
     ],
@@ -113,6 +114,65 @@ async function selective(bench: Bench): Promise<Figure[]> {
   return await compare(bench, "selective query", ...runs);
 }
 
+async function longQueries(bench: Bench): Promise<Figure[]> {
+  await using server = await bench.startKvorum();
+  const count = sized(bench, 1_000_000);
+  await ask(server.port, ...createIndex);
+  await fillDocuments(server, "note:", count);
+  const schema = "SCHEMA v VECTOR FLAT 6 TYPE FLOAT32 DIM 768 DISTANCE_METRIC COSINE".split(" ");
+  await ask(server.port, "FT.CREATE", "vectors", "PREFIX", "1", "v:", ...schema);
+  const vector = vectorGenerator(768);
+  await fill(server, count / 5, (n) => ["HSET", `v:${n}`, "v", vector()]);
+  const words = Array.from({ length: 50 }, (_, rank) => wordOf(rank));
+  const queries: Record<string, Command> = {
+    all: ["notes", "*"],
+    "sorted by number": ["notes", "*", "SORTBY", "time", "DESC"],
+    "sorted by text": ["notes", "*", "SORTBY", "text"],
+    phrase: ["notes", `"${words[0]} ${words[1]}"`],
+    prefix: ["notes", `${words[0]!.slice(0, 2)}*`],
+    suffix: ["notes", "*at|*ng|*ts"],
+    "50 words": ["notes", words.join("|")],
+    nearest: ["vectors", "*=>[KNN 10 @v $q]", "NOCONTENT", "PARAMS", "2", "q", vector()],
+  };
+  using searcher = await Pipeline.open(server.port);
+  using reader = await Pipeline.open(server.port);
+  using writer = await Pipeline.open(server.port);
+  const write = documentWriter("note:");
+  let written = 0;
+  const figures: Figure[] = [];
+  for (const [label, query] of Object.entries(queries)) {
+    const [times, waits]: [number[], number[]] = [[], []];
+    for (let round = 0; round < 3; round++) {
+      const startMs = performance.now();
+      const done = searcher
+        .call([["FT.SEARCH", ...query, "DIALECT", "2"]])
+        .then(() => times.push(performance.now() - startMs));
+      const [waitMs] = await Promise.all([
+        longestWait(done, () => reader.call([["GET", "other"]])),
+        longestWait(done, () => writer.call([write((++written * 7_919) % count, written, written)])),
+      ]);
+      waits.push(waitMs);
+    }
+    figures.push(
+      { name: `long query ${label}`, unit: "ms", better: "lower", ours: times, peer: [] },
+      { name: `long query ${label}: longest GET`, unit: "ms", better: "lower", ours: waits, peer: [] },
+    );
+  }
+  return figures;
+}
+
+/** Makes a call every millisecond until `work` has finished, and returns the longest time of one. */
+async function longestWait(work: Promise<unknown>, call: () => Promise<unknown>): Promise<number> {
+  const finished = work.then(() => true);
+  let waitMs = 0;
+  do {
+    const sentMs = performance.now();
+    await call();
+    waitMs = Math.max(waitMs, performance.now() - sentMs);
+  } while (!(await Promise.race([finished, sleep(1, false)])));
+  return waitMs;
+}
+
 async function writes(bench: Bench): Promise<Figure[]> {
   await using indexed = await bench.startKvorum();
   await using plain = await bench.startKvorum();
@@ -146,18 +206,8 @@ async function build(bench: Bench): Promise<Figure[]> {
   const buildOnce = async (isAwaited: boolean): Promise<Record<"ms" | "waitMs" | "bytes", number>> => {
     const startMs = performance.now();
     await client.call([createIndex]);
-    let isBuilt = false;
-    const query = (): Promise<unknown> => ask(server.port, "FT.SEARCH", "notes", "@owner:{nobody}");
-    const building = (isAwaited ? query() : untilBuilt(server)).then(() => {
-      isBuilt = true;
-    });
-    let waitMs = 0;
-    for (; !isBuilt; await sleep(1)) {
-      const sentMs = performance.now();
-      await client.call([["PING"]]);
-      waitMs = Math.max(waitMs, performance.now() - sentMs);
-    }
-    await building;
+    const built = isAwaited ? ask(server.port, "FT.SEARCH", "notes", "@owner:{nobody}") : untilBuilt(server);
+    const waitMs = await longestWait(built, () => client.call([["PING"]]));
     const result = { ms: performance.now() - startMs, waitMs, bytes: (await usedBytes()) - dataBytes };
     await client.call([["FT.DROPINDEX", "notes"]]);
     return result;
