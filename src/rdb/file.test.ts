@@ -141,7 +141,7 @@ test("a key is read with its metadata, and non-key records are skipped by name",
   assert.deepEqual(found.others, [
     "#!lua name=stats engine=1\nreturn 1",
     "data of the module ReJSON-RL",
-    "data of the module ft_index0",
+    "the search indexes of Redis, with their aliases and synonyms: import from the running server",
     "a value of the module ReJSON-RL",
   ]);
 });

@@ -35,16 +35,8 @@ export function isDelimiterPrefix(bytes: Buffer, from: number, to: number): bool
   return to - from <= delimiterBytes && /^[0-9a-f]*$/.test(bytes.toString("latin1", from, to));
 }
 
-/**
- * The auxiliary field that names the data that kvorum has omitted from a file. Redis logs the fields that begin with "%"
- * when it loads them.
- */
+/** The auxiliary field in which kvorum 0.6.0 names the search indexes that it has omitted from a file. */
 export const omittedField = "%kvorum-omitted";
-
-/** Describes the search indexes that a file omits, and is "" if there are none. `names` have one character per byte. */
-export function omittedIndexes(names: readonly string[]): string {
-  return names.length === 0 ? "" : `the search indexes ${Buffer.from(names.join(", "), "latin1").toString()}`;
-}
 
 /** The metadata that an RDB file stores for a key. */
 export interface KeyMetadata {

@@ -182,7 +182,7 @@ function* readCode(input: RdbInput, code: number, metadata: KeyMetadata, sink: F
       input.text(first);
       input.text(second);
       if (first.toString() === omittedField) sink.skipped(`${second.toString()}, which the file omits`);
-      else sink.aux(first.toString(), second.toString());
+      sink.aux(first.toString(), second.toString());
       return;
     case codes.functions:
       yield* readText(input, first);
@@ -190,7 +190,7 @@ function* readCode(input: RdbInput, code: number, metadata: KeyMetadata, sink: F
       return;
     case codes.moduleData: {
       const name = yield* skipModule(input);
-      if (name !== undefined) sink.skipped(`data of the module ${name}`);
+      if (name !== undefined) sink.skipped(searchData.get(name) ?? `data of the module ${name}`);
       return;
     }
     case codes.keyMetadata:
@@ -211,6 +211,16 @@ function* readCode(input: RdbInput, code: number, metadata: KeyMetadata, sink: F
       input.refuse(`the unknown code ${code}`);
   }
 }
+
+/** Describes what the search modules of Redis and Valkey save, by the name of the module type. */
+const searchData: ReadonlyMap<string, string> = new Map([
+  [
+    "ft_index0",
+    "the search indexes of Redis, with their aliases and synonyms: import from the running server",
+  ],
+  ["Vk-Search", "the search indexes of Valkey: import from the running server"],
+  ["scdtype00", "the spelling dictionaries of FT.DICTADD"],
+]);
 
 /** Clamps an expiry time to the valid range. A time of 0 or less becomes 1, because 0 means "no expiry". */
 function deadlineOf(ms: number): number {

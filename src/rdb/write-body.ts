@@ -22,6 +22,12 @@ export class RdbBodyWriter {
     });
   }
 
+  /** Adds an auxiliary field. It must not interrupt a key. */
+  aux(name: string, value: string): void {
+    this.out.byte(codes.aux);
+    for (const text of [name, value]) this.out.text(Buffer.from(text), 0, Buffer.byteLength(text));
+  }
+
   /**
    * Starts a key, and returns the writer for its value. `deadline` is its expiry time in ms since 1970, or 0
    * if it has no TTL.

@@ -30,10 +30,7 @@ export class RdbWriter extends RdbBodyWriter {
       version === valkeyVersion ? `VALKEY0${version}` : `REDIS${String(version).padStart(4, "0")}`,
     );
     out.raw(head, 0, head.length);
-    for (const [name, value] of Object.entries(auxFields)) {
-      out.byte(codes.aux);
-      for (const text of [name, value]) out.text(Buffer.from(text), 0, Buffer.byteLength(text));
-    }
+    for (const [name, value] of Object.entries(auxFields)) this.aux(name, value);
   }
 
   /** Adds a function library. Libraries must precede all keys, and need RDB version 10 or later. */

@@ -1,14 +1,17 @@
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
 import { replyFieldsOf } from "../../src/migrate/pages.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
+import { omittedField } from "../../src/rdb/file.ts";
+import { encodeIndex, indexField } from "../../src/rdb/saved-index.ts";
+import { RdbWriter } from "../../src/rdb/write-file.ts";
 import { runKvorum } from "../support/command-line.ts";
 import { requireProgram } from "../support/programs.ts";
-import { redis, startRedis } from "../support/redis-server.ts";
+import { redis, redis8, startRedis, startRedisFrom, valkey9 } from "../support/redis-server.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { until } from "../support/until.ts";
@@ -131,24 +134,52 @@ test("--follow copies indexes that are created, replaced or dropped meanwhile", 
 
 const redisCli = requireProgram("redis-cli");
 
-test("files have no definitions, and say so when they are written and imported", redisCli, async () => {
+test("RDB files have the definitions, and Redis and Valkey load them", redisCli, async () => {
   using folder = new TemporaryFolder();
-  const [exported, synced, aof] = ["export.rdb", "sync.rdb", "log.aof"].map((name) =>
-    join(folder.path, name),
-  );
-  await using source = await Node.start(books, book);
-  await using target = await Node.start();
+  const [exported, synced] = ["export.rdb", "sync.rdb"].map((name) => join(folder.path, name));
+  const odd = 'FT.CREATE h\xff" PREFIX 1 \xfe\r\n\x00 SCHEMA t AS \xfd TAG';
+  const library = "#!lua name=lib\nredis.register_function('f',function() end)";
+  await using source = await Node.start(books, odd, book);
+  await source.nodes.link(0).ask(["FUNCTION", "LOAD", library]);
   const { stderr } = await runKvorum(["export", exported!, "-c", source.address]);
-  assert.match(stderr, /^not exported: the search indexes books: /);
+  assert.match(stderr, /^warning: only kvorum import reads the search indexes/);
   await promisify(execFile)(redisCli.path, ["-p", String(source.process.port), "--rdb", synced!]);
-  await source.process.running.sees(/SYNC omits the search indexes books/, "stderr");
-  for (const file of [exported!, synced!])
-    assert.match(
-      await imported(file, target),
-      /^1 .*not copied: the search indexes books, which the file omits/s,
-    );
+  for (const file of [exported!, synced!]) {
+    await using target = await Node.start();
+    assert.match(await imported(file, target, "--verify"), /^1 .*index books: it is missing in the cluster/s);
+    assert.match(await imported(file, target), /^0 .*libraries loaded: 1\nsearch indexes created: books, h/s);
+    assert.match(await imported(`redis://${source.address}`, target, "--verify"), /^0 /);
+    assert.match(await imported(file, target, "--verify"), /^0 /);
+    await target.run("FT.DROPINDEX books", `${books} NOSTEM`);
+    assert.match(await imported(file, target), /^1 not copied: the search index books: .*another definition/);
 
-  writeFileSync(aof!, Buffer.concat([books, book].map((line) => encodeRequest(line.split(" ")))));
-  assert.match(await imported(aof!, target), /^1 .*not copied: FT.CREATE books in the AOF/s);
+    for (const { path } of [redis, redis8, valkey9].filter(({ skip }) => !skip)) {
+      await using server = await startRedisFrom(path, "--dir", folder.path, "--dbfilename", basename(file));
+      using loaded = new Store(server);
+      assert.equal(await loaded.call("DBSIZE"), 1);
+    }
+  }
+});
+
+test("the indexes that a file cannot provide are reported", async () => {
+  using folder = new TemporaryFolder();
+  const file = join(folder.path, "file");
+  await using target = await Node.start();
+  const rdb = (name: string, value: string): Buffer => new RdbWriter(9, { [name]: value }).end();
+  const commands = Buffer.concat([books, book].map((line) => encodeRequest(line.split(" "))));
+  const saved = { name: "books", words: ["SCHEMA", "title", "TEXT"], aliases: [] };
+  for (const [bytes, expected] of [
+    [commands, /^1 .*not copied: FT.CREATE books in the AOF/s],
+    [
+      Buffer.concat([rdb(indexField, encodeIndex(saved)), commands]),
+      /^1 .*not copied: the search indexes in /s,
+    ],
+    [rdb(omittedField, "the search indexes books"), /^1 .*the search indexes books, which the file omits/s],
+    [rdb(indexField, "[1"), /^1 .*the definition of a search index is damaged/s],
+    [rdb(indexField, JSON.stringify({ ...saved, synonyms: [] })), /^1 .*needs a newer kvorum/s],
+  ] as const) {
+    writeFileSync(file, bytes);
+    assert.match(await imported(file, target), expected);
+  }
   assert.equal(await target.indexNames(), "");
 });

@@ -57,13 +57,19 @@ export async function runExport(
     interruption.stop();
     await cluster.close();
   }
-  const { keys, since, needsJson, needsBloom, omitted } = exported!;
+  const { keys, indexes, since, needsJson, needsBloom, omitted } = exported!;
   const modules = [needsJson && "the JSON module", needsBloom && "the module RedisBloom"].filter(Boolean);
   for (const what of omitted) await write(process.stderr, `not exported: ${visible(what)}\n`);
+  if (indexes > 0)
+    await write(
+      process.stderr,
+      "warning: only kvorum import reads the search indexes of this file; to copy them to Redis or Valkey, import from the running cluster\n",
+    );
   const text = asJson
     ? JSON.stringify({
         file,
         keys,
+        ...(indexes > 0 && { indexes }),
         [`${server}Since`]: since,
         ...(needsJson && { needsJson }),
         ...(needsBloom && { needsBloom }),

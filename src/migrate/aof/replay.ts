@@ -79,6 +79,8 @@ export class Replay {
     await inFlight.end();
     this.#isFromValkey = sink.isFromValkey;
     for (const code of sink.libraries) await this.#execute([...loadLibrary, code]);
+    if (sink.indexes.length > 0)
+      this.#report.skip(`the search indexes in ${path}: import an RDB file that is not part of an AOF`);
     return length;
   }
 

@@ -1,6 +1,7 @@
 import { KvorumError } from "../../base/errors.ts";
 import type { BloomFilter } from "../../rdb/bloom/filter.ts";
-import type { FileSink, KeyMetadata } from "../../rdb/file.ts";
+import { type FileSink, type KeyMetadata, omittedField } from "../../rdb/file.ts";
+import { indexField } from "../../rdb/saved-index.ts";
 import type { StreamSink, StreamState, ValueKind } from "../../rdb/value.ts";
 import { redis7Version, valkeyVersion } from "../../rdb/version.ts";
 import { RdbWriter } from "../../rdb/write-file.ts";
@@ -20,9 +21,14 @@ export class ExportSink implements FileSink {
   hasAssignedReleased = false;
   /** The number of streams whose idempotent IDs are omitted, because the file is for Valkey. */
   streamsWithoutIds = 0;
+  /** The number of search indexes. */
+  indexes = 0;
+  /** Descriptions of what the members have omitted from their files. */
+  readonly omitted: string[] = [];
   readonly #server: ServerKind;
   readonly #hasFieldTtls: boolean;
-  readonly #auxFields: Readonly<Record<string, string>>;
+  /** The fields that describe search indexes. They precede the keys, and only a cluster without shards has any. */
+  readonly #auxFields: [name: string, value: string][] = [];
   /** Every shard has the function libraries, so they are taken only from the first file. */
   readonly #libraries: Buffer[] = [];
   #writer: RdbWriter | undefined;
@@ -30,10 +36,9 @@ export class ExportSink implements FileSink {
   /** The name of the current key, if the file is for Valkey. */
   #name: Buffer = Buffer.alloc(0);
 
-  constructor(server: ServerKind, hasFieldTtls: boolean, auxFields: Readonly<Record<string, string>>) {
+  constructor(server: ServerKind, hasFieldTtls: boolean) {
     this.#server = server;
     this.#hasFieldTtls = hasFieldTtls;
-    this.#auxFields = auxFields;
   }
 
   /** The oldest RDB version that can hold the data. */
@@ -45,7 +50,8 @@ export class ExportSink implements FileSink {
   /** Returns the output, and begins it with the libraries that have arrived. Later ones are ignored. */
   open(): RdbWriter {
     if (this.#writer !== undefined) return this.#writer;
-    this.#writer = new RdbWriter(this.version, this.#auxFields);
+    this.#writer = new RdbWriter(this.version, { "redis-bits": "64" });
+    for (const [name, value] of this.#auxFields.splice(0)) this.#writer.aux(name, value);
     for (const code of this.#libraries) this.#writer.library(code);
     return this.#writer;
   }
@@ -112,7 +118,13 @@ export class ExportSink implements FileSink {
     this.#value.unknown(what);
   }
 
-  aux(): void {}
+  aux(name: string, value: string): void {
+    if (name === indexField) this.indexes++;
+    else if (name === omittedField) this.omitted.push(`${value}: upgrade the cluster first`);
+    else return;
+    this.#auxFields.push([name, value]);
+  }
+
   skipped(): void {}
 
   /**

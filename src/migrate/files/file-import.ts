@@ -10,6 +10,7 @@ import { isBoltFile } from "../etcd/bolt-file.ts";
 import { EtcdImport } from "../etcd/etcd-import.ts";
 import { SnapshotSource } from "../etcd/snapshot-source.ts";
 import { InFlightWrites } from "../in-flight-writes.ts";
+import { IndexTransfer } from "../indexes/transfer.ts";
 import { LibraryTransfer } from "../libraries.ts";
 import type { Source, SourceParts } from "../source.ts";
 import { FileCheck, FileComparison, FileCopy, FileNames } from "./file-sinks.ts";
@@ -51,10 +52,11 @@ export class FileImport implements Source {
     });
     await this.#read("copying", copy, inFlight);
     if (!skipsFunctions) await new LibraryTransfer(this.#parts).copy(copy.libraries);
-    if (!isMirror) return;
-    await this.#forEachForeign(check.keys, async (db, key) => {
-      if ((await cluster.ask(db, ["DEL", key])) === 1) report.removed++;
-    });
+    if (isMirror)
+      await this.#forEachForeign(check.keys, async (db, key) => {
+        if ((await cluster.ask(db, ["DEL", key])) === 1) report.removed++;
+      });
+    await new IndexTransfer(this.#parts, "copy").transferSaved(copy.indexes);
   }
 
   async compare(): Promise<void> {
@@ -67,6 +69,7 @@ export class FileImport implements Source {
     if (sizes.some(([db, size]) => size > comparison.there[db]!))
       await this.#forEachForeign(comparison.keys, async (db, key) => report.add(onlyThere, db, key));
     if (!this.#parts.skipsFunctions) await new LibraryTransfer(this.#parts).compare(comparison.libraries);
+    await new IndexTransfer(this.#parts, "compare").transferSaved(comparison.indexes);
   }
 
   /** Imports or compares the source if it is an AOF. Resolves with false if it is not. */

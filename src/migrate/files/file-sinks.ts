@@ -1,6 +1,7 @@
 import { limits } from "../../base/limits.ts";
 import { systemClock } from "../../platform/clock.ts";
 import type { FileSink, KeyMetadata } from "../../rdb/file.ts";
+import { decodeIndex, indexField, type SavedIndex } from "../../rdb/saved-index.ts";
 import { noStreamSink, type StreamSink } from "../../rdb/value.ts";
 import type { Call, SendCommand } from "../cluster-keys.ts";
 import { cannotHold, differenceFrom, findKeys, missing } from "../compare.ts";
@@ -38,14 +39,17 @@ export class FileCheck implements FileSink {
   document(): void {}
   filter(): void {}
   unknown(): void {}
-  aux(): void {}
+  aux(name: string, value: string): void {
+    if (name === indexField) decodeIndex(value);
+  }
   library(): void {}
   skipped(): void {}
 }
 
-/** Writes the keys of a file to a store, and collects its function libraries. */
+/** Writes the keys of a file to a store, and collects its function libraries and search indexes. */
 export class FileCopy extends KeyWriter implements FileSink {
   readonly libraries: Buffer[] = [];
+  readonly indexes: SavedIndex[] = [];
   isFromValkey = false;
   readonly #call: Call;
   readonly #report: ImportReport;
@@ -73,7 +77,8 @@ export class FileCopy extends KeyWriter implements FileSink {
     });
   }
 
-  aux(name: string): void {
+  aux(name: string, value: string): void {
+    if (name === indexField) this.indexes.push(decodeIndex(value));
     this.isFromValkey ||= name === "valkey-ver";
   }
 
@@ -93,6 +98,7 @@ export class FileComparison extends Fingerprint implements FileSink {
   readonly there: number[] = Array<number>(limits.databasesMax).fill(0);
   /** The source code of the file's function libraries. */
   readonly libraries: Buffer[] = [];
+  readonly indexes: SavedIndex[] = [];
   readonly #parts: SourceParts;
   readonly #inFlight: InFlightWrites;
   #db = 0;
@@ -124,7 +130,10 @@ export class FileComparison extends Fingerprint implements FileSink {
     this.#parts.report.add(cannotHold(what), this.#db, this.#key);
   }
 
-  aux(): void {}
+  aux(name: string, value: string): void {
+    if (name === indexField) this.indexes.push(decodeIndex(value));
+  }
+
   library(bytes: Buffer, from: number, to: number): void {
     this.libraries.push(Buffer.from(bytes.subarray(from, to)));
   }

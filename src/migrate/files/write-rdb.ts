@@ -2,7 +2,6 @@ import { KvorumError } from "../../base/errors.ts";
 import { writeTo } from "../../log/file-helpers.ts";
 import type { DiskFile } from "../../platform/disk/disk.ts";
 import { ReplyError } from "../../protocol/reply.ts";
-import { omittedField, omittedIndexes } from "../../rdb/file.ts";
 import { RdbReader } from "../../rdb/read-file.ts";
 import { valueTypes } from "../../rdb/value.ts";
 import { type RdbVersion, redis7Version, valkeyVersion } from "../../rdb/version.ts";
@@ -11,7 +10,6 @@ import type { Target } from "../../remote/target.ts";
 import type { ClusterKeys } from "../cluster-keys.ts";
 import { problemOf } from "../compare.ts";
 import { totalOf } from "../databases.ts";
-import { indexNamesOf } from "../indexes/transfer.ts";
 import { databasesIn, isKvorumIn } from "../redis/info.ts";
 import { SourceLeases } from "../redis/leased-keys.ts";
 import { formatKeyCount } from "../report.ts";
@@ -29,6 +27,8 @@ export interface ExportParts {
 
 export interface Exported {
   readonly keys: number;
+  /** The number of search indexes, whose definitions only kvorum reads. */
+  readonly indexes: number;
   /** The oldest release of the server that can load the file. */
   readonly since: string;
   /** Whether the file has JSON documents, which the server loads only with its JSON module. */
@@ -49,10 +49,7 @@ export async function writeRdb(parts: ExportParts, out: DiskFile): Promise<Expor
     );
   const keyspaces = (await cluster.callShards(["INFO", "keyspace"])).map(String);
   const total = totalOf(databasesIn(keyspaces));
-  const names = await indexNamesOf(cluster);
-  const indexes = names instanceof ReplyError ? "the search indexes" : omittedIndexes(names);
-  const auxFields = { "redis-bits": "64", ...(indexes && { [omittedField]: indexes }) };
-  const sink = new ExportSink(server, keyspaces.join().includes(",subexpiry="), auxFields);
+  const sink = new ExportSink(server, keyspaces.join().includes(",subexpiry="));
   let position = 0;
   const write = async (bytes: Buffer): Promise<void> => {
     await writeTo(out, [bytes], position);
@@ -69,8 +66,7 @@ export async function writeRdb(parts: ExportParts, out: DiskFile): Promise<Expor
     }
   });
   await write(sink.open().end());
-  const omitted = await omissionsOf(cluster, [...sink.databases]);
-  if (indexes !== "") omitted.push(`${indexes}: kvorum import copies them to a running server`);
+  const omitted = [...(await omissionsOf(cluster, [...sink.databases])), ...sink.omitted];
   if (sink.hasAssignedReleased)
     omitted.push(
       "the release of stream entries by XNACK, which Valkey lacks: a consumer with an empty name owns them",
@@ -78,7 +74,8 @@ export async function writeRdb(parts: ExportParts, out: DiskFile): Promise<Expor
   if (sink.streamsWithoutIds > 0)
     omitted.push(`the idempotent IDs (XADD IDMP) of ${formatKeyCount(sink.streamsWithoutIds)}`);
   const since = oldestRelease(server, sink.version, sink.open().types);
-  return { keys: sink.keys, since, needsJson: sink.hasDocuments, needsBloom: sink.hasFilters, omitted };
+  const { keys, indexes, hasDocuments, hasFilters } = sink;
+  return { keys, indexes, since, needsJson: hasDocuments, needsBloom: hasFilters, omitted };
 }
 
 /** Returns the oldest release that loads a file with this RDB version and these value types. */

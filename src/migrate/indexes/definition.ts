@@ -3,6 +3,7 @@ import { KvorumError } from "../../base/errors.ts";
 import type { Reply } from "../../protocol/reply.ts";
 import { SearchError } from "../../search/errors.ts";
 import { parseSchema } from "../../search/syntax/schema.ts";
+import { defaultStopWords } from "../../search/text/words.ts";
 import { replyFieldsOf } from "../pages.ts";
 
 /** The arguments of FT.CREATE after the index name, with one character per byte. */
@@ -23,35 +24,64 @@ const indexOptions: ReadonlyMap<string, string> = new Map([
 const flags: readonly string[] =
   "NOSTEM CASESENSITIVE WITHSUFFIXTRIE INDEXEMPTY INDEXMISSING SORTABLE UNF NOINDEX".split(" ");
 
-/** Converts a reply to FT.INFO, in RESP2 or RESP3. Throws KvorumError rather than omit an option. */
-export function definitionOf(info: Reply): Definition {
-  const { index_definition, index_options, stopwords_list, attributes } = replyFieldsOf(info);
-  const words: string[] = [];
-  for (const [name, value] of Object.entries(replyFieldsOf(listOf(index_definition)))) {
-    if (name === "prefixes") words.push("PREFIX", ...counted(listOf(value).map(textOf)));
-    else if (indexOptions.has(name)) words.push(indexOptions.get(name)!, textOf(value));
-    else if (name !== "indexes_all") throw unknownProperty(name);
-    else if (textOf(value) === "true") words.push("INDEXALL", "ENABLE");
-  }
+/** The properties of Valkey's indexes that change how text is analyzed: their usual values, and the options for others. */
+const textOptions: readonly (readonly [name: string, usual: string, option: string])[] = [
+  ["language", "english", "LANGUAGE"],
+  ["punctuation", ",.<>{}[]\"':;!@#$%^&*()-+=~/\\|?", "PUNCTUATION"],
+  ["min_stem_size", "4", "MINSTEMSIZE"],
+];
+
+/** The properties of a field that change no result: statistics, and tuning that FT.CREATE does not take. */
+const ignoredProperties: readonly string[] = ["size", "user_indexed_memory", "capacity", "alpha"];
+
+/** Converts the reply of Redis, Valkey or kvorum to FT.INFO, in RESP2 or RESP3. Throws KvorumError rather than omit an option. */
+export function definitionOf(reply: Reply): Definition {
+  const info = replyFieldsOf(reply);
+  const definition = replyFieldsOf(listOf(info.index_definition));
+  const words = Object.entries(definition).flatMap(([name, value]) => indexOptionOf(name, value));
+  // Redis omits a score of 0. Valkey always reports the score, and has no garbage collector.
+  if (definition.default_score === undefined && info.gc_stats !== undefined) words.push("SCORE", "0");
   // Redis sets MAXTEXTFIELDS by itself when an index needs it.
   words.push(
-    ...listOf(index_options ?? [])
+    ...listOf(info.index_options ?? [])
       .map(textOf)
       .filter((option) => option !== "MAXTEXTFIELDS"),
   );
-  if (stopwords_list !== undefined) words.push("STOPWORDS", ...counted(listOf(stopwords_list).map(textOf)));
-  return [...words, "SCHEMA", ...listOf(attributes).flatMap(fieldOf)];
+  for (const [name, usual, option] of textOptions)
+    if (textOf(info[name] ?? usual) !== usual) words.push(option, textOf(info[name]));
+  if (textOf(info.with_offsets ?? 1) === "0") words.push("NOOFFSETS");
+  const stopWords = listOf(info.stopwords_list ?? info.stop_words ?? [...defaultStopWords]).map(textOf);
+  if (!isDeepStrictEqual(new Set(stopWords), defaultStopWords))
+    words.push("STOPWORDS", ...counted(stopWords));
+  return [...words, "SCHEMA", ...listOf(info.attributes).flatMap(fieldOf)];
+}
+
+function indexOptionOf(name: string, value: Reply | undefined): string[] {
+  if (name === "prefixes") return ["PREFIX", ...counted(listOf(value).map(textOf))];
+  if (name === "indexes_all") return textOf(value) === "true" ? ["INDEXALL", "ENABLE"] : [];
+  if (!indexOptions.has(name)) throw unknownProperty(name);
+  // Valkey reports an empty name if there is no score field.
+  return textOf(value) === "" ? [] : [indexOptions.get(name)!, textOf(value)];
 }
 
 function fieldOf(attribute: Reply): string[] {
   const properties = new Map<string, string>();
   const found: string[] = [];
-  const items = listOf(attribute);
-  for (let at = 0; at < items.length; at++) {
-    const name = textOf(items[at]);
-    if (flags.includes(name)) found.push(name);
-    else if (name === "flags") found.push(...listOf(items[++at]).map(textOf));
-    else properties.set(name, textOf(items[++at]));
+  const items = [...listOf(attribute)];
+  while (items.length > 0) {
+    const text = textOf(items.shift());
+    const name = valkeyNames.get(text) ?? text;
+    if (flags.includes(name)) {
+      // Since Valkey's module 1.1, a flag has the value 0 or 1.
+      const value = /^[01]$/.test(String(items[0])) ? String(items.shift()) : "1";
+      if (value === "1") found.push(name);
+    } else if (name === "flags") found.push(...listOf(items.shift()).map(textOf));
+    // Valkey nests the options of a vector field and of its algorithm.
+    else if ((name === "index" || name === "algorithm") && isList(items[0]))
+      items.unshift(...listOf(items.shift()));
+    else if (ignoredProperties.includes(name)) items.shift();
+    else if (items.length === 0) throw unknownProperty(name);
+    else properties.set(name, textOf(items.shift()));
   }
   const unknownFlag = found.find((flag) => !flags.includes(flag));
   if (unknownFlag !== undefined) throw unknownProperty(unknownFlag);
@@ -63,6 +93,14 @@ function fieldOf(attribute: Reply): string[] {
     ...flags.filter((flag) => found.includes(flag)),
   ];
 }
+
+/** The names that Redis uses for the properties of Valkey's fields. */
+const valkeyNames: ReadonlyMap<string, string> = new Map([
+  ["NO_STEM", "NOSTEM"],
+  ["WITH_SUFFIX_TRIE", "WITHSUFFIXTRIE"],
+  ["dimensions", "dim"],
+  ["name", "algorithm"],
+]);
 
 function optionOf([name, value]: readonly [string, string]): string[] {
   if (name === "coord_system") return [value];
@@ -85,8 +123,8 @@ const vectorNames: ReadonlyMap<string, string> = new Map([
 ]);
 
 /**
- * Whether two definitions index the same values in the same way. The tuning of vector fields is ignored, because
- * servers report different parts of it.
+ * Whether two definitions index the same values in the same way. The tuning of vector fields and the order of fields are
+ * ignored, because servers report them differently.
  */
 export function isSameDefinition(a: Definition, b: Definition): boolean {
   return isDeepStrictEqual(meaningOf(a), meaningOf(b));
@@ -95,8 +133,9 @@ export function isSameDefinition(a: Definition, b: Definition): boolean {
 function meaningOf(definition: Definition): unknown {
   try {
     const { score, fields, ...rest } = parseSchema(definition);
+    const byName = new Map(fields.map((field) => [field.name, { ...field, id: 0, tuning: [] }]));
     // Redis stores the score with single precision.
-    return { ...rest, score: Math.fround(score), fields: fields.map((field) => ({ ...field, tuning: [] })) };
+    return { ...rest, score: Math.fround(score), fields: byName };
   } catch (error) {
     if (error instanceof SearchError) return definition;
     throw error;
@@ -109,9 +148,12 @@ function counted(words: readonly string[]): string[] {
 
 /** Returns the elements of an array or set, or the alternating names and values of a map. */
 export function listOf(reply: Reply | undefined): readonly Reply[] {
-  if (reply instanceof Map) return [...reply].flat();
-  if (reply instanceof Set || Array.isArray(reply)) return [...reply];
-  throw unknownFormat();
+  if (!isList(reply)) throw unknownFormat();
+  return reply instanceof Map ? [...reply].flat() : [...(reply as Iterable<Reply>)];
+}
+
+function isList(reply: Reply | undefined): boolean {
+  return reply instanceof Map || reply instanceof Set || Array.isArray(reply);
 }
 
 /** Returns a string or number of a reply with one character per byte. */

@@ -1,24 +1,28 @@
 import { KvorumError } from "../../base/errors.ts";
-import { type Reply, ReplyError } from "../../protocol/reply.ts";
+import { ReplyError } from "../../protocol/reply.ts";
+import type { SavedIndex } from "../../rdb/saved-index.ts";
 import { type ClusterKeys, isUnsupported } from "../cluster-keys.ts";
-import { valid } from "../pages.ts";
+import { replyFieldsOf } from "../pages.ts";
 import { infoField } from "../redis/info.ts";
 import type { RedisSource } from "../redis/redis-source.ts";
 import type { SourceParts } from "../source.ts";
 import { bytesOf, type Definition, definitionOf, isSameDefinition, listOf, textOf } from "./definition.ts";
+import { listIndexes, unlistedIndexes } from "./listing.ts";
 
 type Server = Pick<ClusterKeys, "call">;
 
 const concurrentIndexes = 100;
 
-/** Copies or compares the definitions of search indexes. They are not keys, so SCAN does not find them. */
+/** Copies or compares the definitions and aliases of search indexes. They are not keys, so SCAN does not find them. */
 export class IndexTransfer {
   readonly #parts: Pick<SourceParts, "cluster" | "report">;
   readonly #mode: "copy" | "compare";
   /** The indexes that both ends had after an earlier transfer. Only these are dropped or replaced. */
   readonly #copied = new Map<string, Definition>();
-  /** The names in the latest listing of the source. */
-  #listed: ReadonlySet<string> = new Set();
+  /** Likewise, the index of each alias. */
+  #copiedAliases = new Map<string, string>();
+  /** The names in the latest listing of the source, or undefined if it has no search. */
+  #listed: ReadonlySet<string> | undefined = new Set();
 
   constructor(parts: Pick<SourceParts, "cluster" | "report">, mode: "copy" | "compare") {
     this.#parts = parts;
@@ -27,43 +31,61 @@ export class IndexTransfer {
 
   /** Resolves with descriptions of what was not copied, or differs. */
   async transfer(source: RedisSource): Promise<string[]> {
-    const names = await namesInSource(source);
+    const names = await listIndexes(source);
     if (names instanceof ReplyError)
       return [`the search indexes: allow FT._LIST and FT.INFO in the source (${names.message})`];
-    this.#listed = new Set(names);
-    return this.#transferAll(source, [...new Set([...this.#copied.keys(), ...names])]);
+    this.#listed = names && new Set(names);
+    if (names === undefined) return [];
+    const aliases = new Map<string, string>();
+    return [
+      ...(await unlistedIndexes(source, names.length)),
+      ...(await problemsOf("index", new Set([...this.#copied.keys(), ...names]), async (name) => {
+        const problem = await this.#transferIndex(name, await definitionIn(source, name));
+        if (problem !== "" || !this.#copied.has(name)) return problem;
+        for (const alias of await this.#list(source, "FT.ALIASLIST", name)) aliases.set(alias, name);
+        const hasSynonyms = !source.isKvorum && (await this.#list(source, "FT.SYNDUMP", name)).length > 0;
+        return hasSynonyms ? "it is without its synonyms, so queries find fewer documents" : "";
+      })),
+      ...(await this.#transferAliases(aliases)),
+    ];
   }
 
   /** Transfers only the indexes whose names have appeared or disappeared, so that a new one is built before the cutover. */
   async transferChanges(source: RedisSource): Promise<string[]> {
-    const names = await namesInSource(source);
+    const names = this.#listed && (await listIndexes(source));
     if (names instanceof ReplyError) return [];
-    const [before, now] = [this.#listed, new Set(names)];
+    const [before, now] = [this.#listed, names && new Set(names)];
     this.#listed = now;
-    return this.#transferAll(
-      source,
+    if (before === undefined || now === undefined) return [];
+    return problemsOf(
+      "index",
       [...before, ...now].filter((name) => before.has(name) !== now.has(name)),
+      async (name) => this.#transferIndex(name, await definitionIn(source, name)),
     );
   }
 
-  async #transferAll(source: RedisSource, names: readonly string[]): Promise<string[]> {
-    const problems: string[] = [];
-    for (let at = 0; at < names.length; at += concurrentIndexes) {
-      const batch = names.slice(at, at + concurrentIndexes);
-      const reasons = await Promise.all(batch.map((name) => this.#transferIndex(source, name)));
-      for (const [i, name] of batch.entries())
-        if (reasons[i] !== "") problems.push(`the search index ${bytesOf(name)}: ${reasons[i]}`);
-    }
-    return problems;
+  /** Transfers the indexes of an RDB file, and reports what was not copied, or differs. */
+  async transferSaved(indexes: readonly SavedIndex[]): Promise<void> {
+    const definitions = new Map(indexes.map(({ name, words }) => [name, words]));
+    const problems = await problemsOf("index", definitions.keys(), (name) =>
+      this.#transferIndex(name, definitions.get(name)),
+    );
+    const aliases = indexes
+      .filter(({ name }) => this.#copied.has(name))
+      .flatMap(({ name, aliases }) => aliases.map((alias) => [alias, name] as const));
+    for (const problem of [...problems, ...(await this.#transferAliases(new Map(aliases)))])
+      this.#parts.report.skip(problem);
   }
 
-  /** Resolves with the reason for a failure, or "". */
-  async #transferIndex(source: RedisSource, name: string): Promise<string> {
+  /** Resolves with the reason for a failure, or "". `wanted` is a result of `definitionIn`. */
+  async #transferIndex(name: string, wanted: Definition | ReplyError | undefined): Promise<string> {
     const { cluster, report } = this.#parts;
-    const wanted = await definitionIn(source, name);
-    if (typeof wanted === "string") return `it cannot be read in the source (${wanted})`;
+    if (wanted instanceof ReplyError) return `it cannot be read in the source (${wanted.message})`;
     let existing = await definitionIn(cluster, name);
-    if (typeof existing === "string") return `it cannot be read in the cluster (${existing})`;
+    if (existing instanceof ReplyError) {
+      if (!isUnsupported(existing)) return `it cannot be read in the cluster (${existing.message})`;
+      existing = undefined;
+    }
     if (!matches(existing, wanted) && matches(existing, this.#copied.get(name))) {
       const reply = await cluster.call(0, ["FT.DROPINDEX", bytesOf(name)]);
       if (reply instanceof ReplyError) return `its old definition cannot be dropped (${reply.message})`;
@@ -73,44 +95,85 @@ export class IndexTransfer {
     this.#copied.delete(name);
     if (wanted === undefined) return "";
     if (existing === undefined) {
-      if (this.#mode === "compare") return "it is missing in the cluster";
-      const reply = await cluster.call(0, ["FT.CREATE", ...[name, ...wanted].map(bytesOf)]);
-      if (reply instanceof ReplyError) return `the cluster rejects it (${reply.message})`;
+      const problem = await this.#write("FT.CREATE", name, ...wanted);
+      if (problem !== "") return problem;
       report.indexes.add(String(bytesOf(name)));
     } else if (!matches(existing, wanted))
       return "the cluster has another definition: drop that with FT.DROPINDEX, and import again";
     this.#copied.set(name, wanted);
     return "";
   }
+
+  /** `wanted` has the index of each alias. */
+  #transferAliases(wanted: ReadonlyMap<string, string>): Promise<string[]> {
+    const before = this.#copiedAliases;
+    this.#copiedAliases = new Map();
+    return problemsOf("alias", new Set([...before.keys(), ...wanted.keys()]), async (alias) => {
+      const info = await this.#parts.cluster.call(0, ["FT.INFO", bytesOf(alias)]);
+      const existing = info instanceof ReplyError ? undefined : textOf(replyFieldsOf(info).index_name);
+      const isOwn = existing !== undefined && existing === before.get(alias);
+      const index = wanted.get(alias);
+      if (index === undefined) return isOwn ? this.#write("FT.ALIASDEL", alias) : "";
+      if (existing !== undefined && existing !== index && !isOwn)
+        return `in the cluster, it refers to ${bytesOf(existing)}: change that with FT.ALIASUPDATE`;
+      this.#copiedAliases.set(alias, index);
+      return existing === index ? "" : this.#write(isOwn ? "FT.ALIASUPDATE" : "FT.ALIASADD", alias, index);
+    });
+  }
+
+  /** Creates or changes something in the cluster. Resolves with the reason for a failure, or "". */
+  async #write(command: string, ...args: readonly string[]): Promise<string> {
+    if (this.#mode === "compare") return "it is missing in the cluster";
+    const reply = await this.#parts.cluster.call(0, [command, ...args.map(bytesOf)]);
+    return reply instanceof ReplyError ? `the cluster rejects it (${reply.message})` : "";
+  }
+
+  /** Resolves with the aliases or synonyms of an index. If the source may have some and does not list them, adds a note. */
+  async #list(source: RedisSource, command: "FT.ALIASLIST" | "FT.SYNDUMP", name: string): Promise<string[]> {
+    const reply = await source.call(0, [command, bytesOf(name)]);
+    if (!(reply instanceof ReplyError)) return listOf(reply).flat().map(textOf);
+    // Valkey has neither feature. Redis has had aliases for longer than the command that lists them.
+    const isRedis = !source.isKvorum && infoField(source.info, "valkey_version") === undefined;
+    if (!isUnsupported(reply) || (isRedis && command === "FT.ALIASLIST"))
+      this.#parts.report.notes.push(
+        command === "FT.ALIASLIST"
+          ? "the source does not list the aliases of its search indexes: add any that you use with FT.ALIASADD"
+          : "the source does not list the synonyms of its search indexes, which are not copied: allow FT.SYNDUMP to check",
+      );
+    return [];
+  }
+}
+
+/** Transfers each index or alias, and describes those for which `transfer` resolves with a reason. */
+async function problemsOf(
+  what: "index" | "alias",
+  names: Iterable<string>,
+  transfer: (name: string) => Promise<string>,
+): Promise<string[]> {
+  const problems: string[] = [];
+  for (const left = [...names]; left.length > 0;) {
+    const batch = left.splice(0, concurrentIndexes);
+    const reasons = await Promise.all(batch.map(transfer));
+    for (const [i, name] of batch.entries())
+      if (reasons[i] !== "") problems.push(`the search ${what} ${bytesOf(name)}: ${reasons[i]}`);
+  }
+  return problems;
 }
 
 function matches(a: Definition | undefined, b: Definition | undefined): boolean {
   return a !== undefined && b !== undefined && isSameDefinition(a, b);
 }
 
-/** Resolves with undefined if the server has no such index, and with the reason if it cannot be read. */
-async function definitionIn(server: Server, name: string): Promise<Definition | string | undefined> {
+/** Resolves with undefined if the server has no such index, and with an error if it cannot be read. */
+async function definitionIn(server: Server, name: string): Promise<Definition | ReplyError | undefined> {
   const info = await server.call(0, ["FT.INFO", bytesOf(name)]);
-  if (info instanceof ReplyError && (isUnsupported(info) || missingIndex.test(info.message)))
-    return undefined;
+  if (info instanceof ReplyError) return missingIndex.test(info.message) ? undefined : info;
   try {
-    return definitionOf(valid(info));
+    return definitionOf(info);
   } catch (error) {
-    if (error instanceof KvorumError) return error.message;
+    if (error instanceof KvorumError) return new ReplyError(error.message);
     throw error;
   }
 }
 
 const missingIndex = /no such index|unknown index name|index.* not found/i;
-
-function namesInSource(source: RedisSource): Promise<string[] | ReplyError> | string[] {
-  return source.includes(0) && /^module:name=search,/m.test(source.info) ? indexNamesOf(source) : [];
-}
-
-/** Resolves with the sorted names of a server's indexes, or with the error if it may have some and does not list them. */
-export async function indexNamesOf(server: Server): Promise<string[] | ReplyError> {
-  const reply: Reply = await server.call(0, ["FT._LIST"]);
-  if (!(reply instanceof ReplyError)) return listOf(reply).map(textOf).sort();
-  const count = infoField(String(await server.call(0, ["INFO", "everything"])), "search_number_of_indexes");
-  return (count === undefined ? isUnsupported(reply) : count === "0") ? [] : reply;
-}

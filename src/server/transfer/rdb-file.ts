@@ -1,14 +1,13 @@
 import { KvorumError } from "../../base/errors.ts";
 import type { RdbExtent } from "../../peers/actions/members.ts";
 import { slotCount } from "../../protocol/key-slot.ts";
-import { omittedField, omittedIndexes } from "../../rdb/file.ts";
 import type { RdbVersion } from "../../rdb/version.ts";
 import { RdbWriter } from "../../rdb/write-file.ts";
 import type { ServerContext } from "../context.ts";
 import { confirmCurrent } from "../take-backup.ts";
 import type { RdbReader, RdbSource } from "./rdb-exports.ts";
 
-/** The keys that an RDB file contains. It always contains the function libraries. */
+/** The keys that an RDB file contains. It always contains the function libraries, and with keys the search indexes. */
 export type RdbKeys = "none" | "own shard" | "all shards";
 
 /**
@@ -19,16 +18,12 @@ export async function* rdbFile(server: ServerContext, keys: RdbKeys): AsyncGener
   const sources = await sourcesOf(server, keys);
   let reader: RdbReader | undefined = await sources[0]?.open();
   try {
-    const { functions, indexes } = server.replica.store;
+    const { functions } = server.replica.store;
     const versions = [reader, ...sources].map((each) => each?.extent.version ?? 9);
     const version = Math.max(functions.libraries.size > 0 ? 10 : 9, ...versions) as RdbVersion;
-    const omitted = keys === "none" ? "" : omittedIndexes(indexes.all.map(({ name }) => name));
-    if (omitted !== "")
-      server.parts.logger.info(`the RDB file for SYNC omits ${omitted}; kvorum backup keeps them`);
     const writer = new RdbWriter(version, {
       "redis-bits": "64",
       ctime: String(Math.floor(server.clock.wallMs() / 1000)),
-      ...(omitted && { [omittedField]: omitted }),
     });
     for (const library of functions.sorted) writer.library(Buffer.from(functions.codeOf(library), "latin1"));
     yield writer.take();

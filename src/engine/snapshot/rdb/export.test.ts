@@ -8,6 +8,7 @@ import { testSize } from "../../../../test/support/test-size.ts";
 import { lowerLimits } from "../../../../test/support/with-limits.ts";
 import { withDumpFooter } from "../../../rdb/dump.ts";
 import { RdbReader } from "../../../rdb/read-file.ts";
+import { decodeIndex } from "../../../rdb/saved-index.ts";
 import { RdbWriter } from "../../../rdb/write-file.ts";
 import { SnapshotImage } from "../image.ts";
 import { RdbExport } from "./export.ts";
@@ -66,6 +67,24 @@ test("writes, transactions, a snapshot and another export do not affect an expor
     }
     assert.ok(c.engine.keyspaces.every(({ isRead, nodes }) => !isRead && nodes.heldBytes === 0));
   }
+});
+
+test("an export has the search indexes of its start", () => {
+  const c = newestClient();
+  for (const name of ["b", "a"]) c.run("FT.CREATE", name, "SCHEMA", "title", "TEXT");
+  const source = open(c);
+  c.run("FT.DROPINDEX", "a");
+  c.run("FT.CREATE", "c", "SCHEMA", "title", "TEXT");
+  const names: string[] = [];
+  const reader = new RdbReader(
+    Object.assign(new Collector(), {
+      aux: (_: string, value: string) => names.push(decodeIndex(value).name),
+    }),
+  );
+  reader.add(new RdbWriter(source.version).take());
+  for (let chunk = source.next(); chunk !== undefined; chunk = source.next()) reader.add(chunk);
+  source.close();
+  assert.deepEqual(names, ["a", "b"]);
 });
 
 test("a key expires with the lease that it had at the start", () => {

@@ -1,7 +1,9 @@
 import { limits } from "../../../base/limits.ts";
 import { slotCount } from "../../../protocol/key-slot.ts";
 import { homeShard } from "../../../protocol/shard-map.ts";
+import { encodeIndex, indexField, type SavedIndex } from "../../../rdb/saved-index.ts";
 import { type RdbVersion, redis7Version } from "../../../rdb/version.ts";
+import { RdbBodyWriter } from "../../../rdb/write-body.ts";
 import { slotOfRecord } from "../../state/shard/foreign-size.ts";
 import type { Ownership } from "../../state/shard/ownership.ts";
 import type { State } from "../../state/state.ts";
@@ -27,8 +29,8 @@ const tooSlow =
   "the data changed faster than the client read the RDB file: try again with fewer writes, or use kvorum backup";
 
 /**
- * The keys of one shard at a point in time, as the body of an RDB file. It uses the same copy-on-write as a
- * `SnapshotImage`, but a client sets its pace. So any number may be open besides the image, and one that retains
+ * The search indexes and keys of one shard at a point in time, as the body of an RDB file. It uses the same copy-on-write
+ * as a `SnapshotImage`, but a client sets its pace. So any number may be open besides the image, and one that retains
  * too much memory fails instead of delaying writes.
  */
 export class RdbExport {
@@ -42,6 +44,8 @@ export class RdbExport {
   readonly #times: ExpiryTimes;
   readonly #queue: RdbQueue;
   readonly #cursors: readonly Cursor[];
+  /** The indexes that `next` has not returned yet, in reverse order. */
+  readonly #indexes: SavedIndex[];
   #hasOverflowed = false;
 
   /** Must not be called while a write is half applied. `bytesMax` returns the memory that may be retained. */
@@ -57,6 +61,8 @@ export class RdbExport {
     this.#times = new ExpiryTimes(state);
     this.#queue = new RdbQueue(this.version, this.#times);
     this.#cursors = keyspaces.map((keyspace) => this.#attach(keyspace));
+    const { all, aliases } = state.indexDefinitions;
+    this.#indexes = all.map(({ name, words }) => ({ name, words, aliases: aliases.of(name) })).reverse();
   }
 
   /** Why the export must not continue, or "" if it may. */
@@ -79,6 +85,7 @@ export class RdbExport {
    * not be called after a failure or while a write is half applied.
    */
   next(): Buffer | undefined {
+    if (this.#indexes.length > 0) return this.#nextIndex();
     const queue = this.#queue;
     const cursor = this.#cursors.find(({ from }) => Number.isFinite(from));
     if (cursor === undefined) return queue.take();
@@ -101,6 +108,12 @@ export class RdbExport {
       keyspace.nodes.endRead(hold);
       this.#state.databases.retireUnused(keyspace);
     }
+  }
+
+  #nextIndex(): Buffer {
+    const writer = new RdbBodyWriter(this.version);
+    writer.aux(indexField, encodeIndex(this.#indexes.pop()!));
+    return writer.takeSection();
   }
 
   #attach(keyspace: Keyspace): Cursor {
