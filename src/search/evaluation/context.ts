@@ -15,6 +15,9 @@ export interface Context {
   isDue(): boolean;
 }
 
+/** What a loop needs to take turns. */
+export type Pace = Pick<Context, "meter" | "isDue">;
+
 /** Steps (engine/costs.ts) to fetch a candidate, to test one condition on it, and to read a term from the dictionary. */
 export const stepsPerCandidate = 60;
 export const stepsPerTest = 25;

@@ -12,7 +12,7 @@ import { Ranking, type RankValue } from "./ranking.ts";
 export function* evaluate(context: Context, schema: Schema, request: Request): Steps<Results> {
   const { sort, offset, limit } = request;
   const ranking = new Ranking(context, offset + limit, sort?.isDescending === true);
-  const sortValueOf = sort && sortValues(context, sort);
+  const sortValueOf = sort && sortValuesOf(context, sort.by);
   let total = 0;
   yield* forEachMatch(context, schema, request, (id, score, distance) => {
     total++;
@@ -56,7 +56,8 @@ export function* forEachMatch(
   }
 }
 
-function sortValues(context: Context, { by }: Sort): (id: number) => RankValue {
+/** Returns a function that reads the value by which a document sorts. */
+export function sortValuesOf(context: Context, by: Sort["by"]): (id: number) => RankValue {
   const { index, meter } = context;
   if ("vector" in by) return measuring(context, by);
   if (by.type === "GEO" || by.type === "VECTOR") return () => undefined;

@@ -25,13 +25,22 @@ export function cellsCovering({ longitude, latitude, meters }: Circle): [min: nu
   return ranges;
 }
 
-/** Whether a location is within a circle, by the haversine formula. */
 export function isInCircle(circle: Circle, longitude: number, latitude: number): boolean {
-  const byLatitude = Math.sin(((latitude - circle.latitude) * radians) / 2);
-  const byLongitude = Math.sin(((longitude - circle.longitude) * radians) / 2);
-  const scale = Math.cos(latitude * radians) * Math.cos(circle.latitude * radians);
+  return metersBetween(circle.longitude, circle.latitude, longitude, latitude) <= circle.meters;
+}
+
+/** Returns the distance between two locations, by the haversine formula. */
+export function metersBetween(
+  longitude1: number,
+  latitude1: number,
+  longitude2: number,
+  latitude2: number,
+): number {
+  const byLatitude = Math.sin(((latitude2 - latitude1) * radians) / 2);
+  const byLongitude = Math.sin(((longitude2 - longitude1) * radians) / 2);
+  const scale = Math.cos(latitude2 * radians) * Math.cos(latitude1 * radians);
   const haversine = Math.min(1, byLatitude * byLatitude + scale * byLongitude * byLongitude);
-  return 2 * earthRadiusMeters * Math.asin(Math.sqrt(haversine)) <= circle.meters;
+  return 2 * earthRadiusMeters * Math.asin(Math.sqrt(haversine));
 }
 
 function rowOf(latitude: number): number {

@@ -1,16 +1,13 @@
 import { formatDigits, formatDouble } from "../../base/math/double.ts";
 import type { Meter } from "../../base/meter.ts";
 import { stepsPerConversion } from "../../json/costs.ts";
-import { endOf, payloadOf, tags, typeAt } from "../../json/node.ts";
-import { numberAt } from "../../json/numbers.ts";
-import { Selection } from "../../json/path/selection.ts";
-import { Printer } from "../../json/print.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { sortTextOf } from "../analysis.ts";
-import type { Bytes, Document, HashDocument, Hit, JsonDocument, Results } from "../document.ts";
-import type { Context, Steps } from "../evaluation/context.ts";
-import { keyIdentifier, type Location, type Request, type Returned } from "../query.ts";
+import type { Bytes, Document, HashDocument, Hit, Results } from "../document.ts";
+import type { Pace, Steps } from "../evaluation/context.ts";
+import { keyIdentifier, type Request, type Returned } from "../query.ts";
 import { readValues } from "../values.ts";
+import { AttributeReader } from "./attributes.ts";
 
 /** The significant digits of a distance and of a sort key, as in Redis. */
 const distanceDigits = 12;
@@ -35,7 +32,7 @@ export function* writeResults(
   request: Request,
   { total, hits }: Results,
   open: (id: number) => Document,
-  { meter, isDue }: Pick<Context, "meter" | "isDue">,
+  { meter, isDue }: Pace,
 ): Steps {
   const writer = new HitWriter(out, request, open, meter);
   function* writeHits(): Steps {
@@ -44,10 +41,21 @@ export function* writeResults(
       if (isDue()) yield;
     }
   }
+  yield* writeEnvelope(out, total, hits.length, 1 + writer.partsAfterKey, writeHits());
+}
+
+/** Writes the reply of FT.SEARCH or FT.AGGREGATE around `count` results. In RESP2, each has `width` elements. */
+export function* writeEnvelope(
+  out: ReplyWriter,
+  total: number,
+  count: number,
+  width: number,
+  results: Steps,
+): Steps {
   if (out.protocol === 2) {
-    out.array(1 + hits.length * (1 + writer.partsAfterKey));
+    out.array(1 + count * width);
     out.integer(total);
-    yield* writeHits();
+    yield* results;
     return;
   }
   out.map(5);
@@ -56,8 +64,8 @@ export function* writeResults(
   out.simple("format");
   out.simple("STRING");
   out.simple("results");
-  out.array(hits.length);
-  yield* writeHits();
+  out.array(count);
+  yield* results;
   out.simple("total_results");
   out.integer(total);
   out.simple("warning");
@@ -76,8 +84,7 @@ class HitWriter {
   /** The attributes of a whole JSON document. */
   readonly #ofJson: readonly Returned[];
   readonly #hasContent: boolean;
-  readonly #selection = new Selection();
-  readonly #printer = new Printer();
+  readonly #attributes: AttributeReader;
   #bytes = 0;
 
   constructor(out: ReplyWriter, request: Request, open: (id: number) => Document, meter: Meter) {
@@ -85,7 +92,7 @@ class HitWriter {
     this.#request = request;
     this.#open = open;
     this.#meter = meter;
-    this.#selection.reset(meter);
+    this.#attributes = new AttributeReader(meter);
     const { returned, distances, sort } = request;
     this.#listed = arranged(returned ?? distances.map((source) => ({ name: source.name!, source })));
     const sorted = sort !== undefined && "path" in sort.by ? [{ name: sort.by.name, source: sort.by }] : [];
@@ -149,8 +156,9 @@ class HitWriter {
       if ("vector" in source) value = this.#distanceText(distances.get(source));
       else {
         document ??= this.#open(id);
+        const found = this.#attributes.read(document, source);
         value =
-          document.keyType === "HASH" ? document.get(source.identifier) : this.#jsonValue(document, source);
+          typeof found === "number" ? formatDouble(found) : typeof found === "bigint" ? String(found) : found;
         if (source.identifier === keyIdentifier) value ??= key;
       }
       if (value === undefined) continue;
@@ -177,30 +185,6 @@ class HitWriter {
       count++;
     });
     return count;
-  }
-
-  /** Returns the first match of a path: a string without quotes, a boolean as 1 or 0, and anything else as JSON text. */
-  #jsonValue({ bytes, root }: JsonDocument, { path }: Location): Bytes | string | undefined {
-    const matches = path && this.#selection.select(bytes, root, path.segments);
-    if (matches === undefined || matches.length === 0) return undefined;
-    const at = matches.at(0);
-    // Clients parse the attribute `$` as JSON, whatever the type of the document.
-    switch (at === root ? "object" : typeAt(bytes, at)) {
-      case "null":
-        return undefined;
-      case "boolean":
-        return bytes[at] === tags.true ? "1" : "0";
-      case "number":
-        return formatDouble(Number(numberAt(bytes, at, this.#meter)));
-      case "integer":
-      case "string":
-        return { bytes, from: payloadOf(bytes, at), to: endOf(bytes, at) };
-      default: {
-        const printer = this.#printer.reset(this.#meter);
-        printer.value(bytes, at);
-        return { bytes: printer.bytes, from: 0, to: printer.length };
-      }
-    }
   }
 
   #string(value: Bytes | string): void {

@@ -1,43 +1,28 @@
 import { limits } from "../../base/limits.ts";
 import { SearchError, unsupported } from "../errors.ts";
-import type { Query, Request, Returned, Scorer, Sort } from "../query.ts";
+import type { Query, Request, Returned, Sort } from "../query.ts";
 import type { Schema } from "../schema.ts";
-import { countOf, SearchArguments, unknownOption } from "./arguments.ts";
-import { QueryContext } from "./context.ts";
-import { badArgument, shown, tooLarge } from "./errors.ts";
+import { countOf, SearchArguments } from "./arguments.ts";
+import type { QueryContext } from "./context.ts";
+import { shown, tooLarge } from "./errors.ts";
 import { joined, vanished } from "./operators.ts";
-import { QueryParser } from "./parser.ts";
+import { QueryOptions } from "./options.ts";
 import { SearchPaths } from "./paths.ts";
 import { type Filter, parseFilter } from "./ranges.ts";
-
-const omittedOptions: ReadonlyMap<string, string> = new Map([
-  ["INFIELDS", "write @field1|field2:(words) in the query"],
-  ["INKEYS", "store the ID in a TAG field, and write @field:{id1|id2} in the query"],
-  ["NOSTOPWORDS", "create the index with STOPWORDS 0"],
-  ["SLOP", "use a phrase in double quotes"],
-  ["INORDER", "use a phrase in double quotes"],
-  ["TIMEOUT", "remove it, because a query is limited by its work instead of time"],
-  ..."HIGHLIGHT SUMMARIZE EXPANDER EXPLAINSCORE PAYLOAD WITHPAYLOADS WITHOUTCOUNT WITHCURSOR FORMAT"
-    .split(" ")
-    .map((option) => [option, "remove it"] as const),
-]);
 
 /** Parses the arguments of FT.SEARCH after the name of the index. */
 export function parseRequest(words: readonly string[], schema: Schema): Request {
   const args = new SearchArguments(words);
   const text = args.text("FT.SEARCH");
-  const parameters = new Map<string, string>();
-  let dialect: 1 | 2 = 1;
+  const options = new QueryOptions();
   let offset = 0;
   let limit = 10;
   let sortName: string | undefined;
   let isDescending = false;
   let returnLists: (readonly string[])[] | undefined;
   let hasContent = true;
-  let isVerbatim = false;
   let withScores = false;
   let withSortKeys = false;
-  let scorer: Scorer = "BM25STD";
   const filters: Filter[] = [];
   while (!args.isDone) {
     const word = args.text("FT.SEARCH");
@@ -52,20 +37,13 @@ export function parseRequest(words: readonly string[], schema: Schema): Request 
     } else if (option === "RETURN") {
       returnLists ??= [];
       returnLists.push(args.list(option));
-    } else if (option === "DIALECT") dialect = parseDialect(args.text(option));
-    else if (option === "PARAMS") addParameters(parameters, args.list(option));
-    else if (option === "NOCONTENT") hasContent = false;
-    else if (option === "VERBATIM") isVerbatim = true;
+    } else if (option === "NOCONTENT") hasContent = false;
     else if (option === "WITHSCORES") withScores = true;
     else if (option === "WITHSORTKEYS") withSortKeys = true;
     else if (option === "FILTER" || option === "GEOFILTER") filters.push(parseFilter(args, option));
-    else if (option === "SCORER") scorer = args.only(option, "BM25STD", "TFIDF");
-    else if (option === "LANGUAGE") args.only(option, "ENGLISH");
-    // The total is always exact, which is what WITHCOUNT asks for.
-    else if (option !== "WITHCOUNT") throw unknownOption(word, omittedOptions);
+    else options.read(word, args);
   }
-  const context = new QueryContext(text, schema, { dialect, parameters, isVerbatim });
-  const { query, nearest } = new QueryParser(context).parse();
+  const { context, query, nearest, scorer } = options.parseQuery(text, schema);
   const sort = sortName === undefined ? undefined : resolveSort(context, sortName, isDescending);
   const returned = hasContent ? returnLists && resolveReturned(context, returnLists, schema) : [];
   return {
@@ -95,20 +73,6 @@ function parseBound(args: SearchArguments, name: "OFFSET" | "LIMIT"): number {
   if (bound > limits.searchResultsMax)
     throw new SearchError(`${name} exceeds maximum of ${limits.searchResultsMax}`);
   return bound;
-}
-
-function parseDialect(text: string): 1 | 2 {
-  const dialect = countOf(text, "DIALECT");
-  if (dialect !== 1 && dialect !== 2) throw unsupported(`DIALECT ${dialect}`, "use DIALECT 2");
-  return dialect;
-}
-
-function addParameters(parameters: Map<string, string>, list: readonly string[]): void {
-  if (list.length % 2 !== 0) throw badArgument("PARAMS", "pairs of a name and a value");
-  for (let i = 0; i < list.length; i += 2) {
-    if (parameters.has(list[i]!)) throw new SearchError(`Duplicate parameter \`${shown(list[i]!)}\``);
-    parameters.set(list[i]!, list[i + 1]!);
-  }
 }
 
 function resolveSort(context: QueryContext, name: string, isDescending: boolean): Sort {

@@ -4,7 +4,7 @@ import { noteAllocation } from "../../../base/memory/allocations.ts";
 import { Meter } from "../../../base/meter.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { SearchError } from "../../../search/errors.ts";
-import type { Context, Steps } from "../../../search/evaluation/context.ts";
+import type { Context, Pace, Steps } from "../../../search/evaluation/context.ts";
 import type { Schema } from "../../../search/schema.ts";
 import { workMaxOf } from "../../executor/command-work.ts";
 import type { Execution } from "../../executor/execution.ts";
@@ -134,12 +134,13 @@ class RunningQuery<Request> {
 
 function contextOf(x: Execution, index: ContentReader, sliceSteps: number): Context {
   const name = x.command.name.toUpperCase();
-  const meter = new Meter({ ...meterOf(x).limits, steps: workMaxOf(x, true) });
+  const { meter, isDue } = paceOf(x, sliceSteps);
   const bytesMax = heapBytesMaxOf(x);
-  let [heldBytes, peakBytes, dueSteps] = [0, 0, sliceSteps];
+  let [heldBytes, peakBytes] = [0, 0];
   return {
     index,
     meter,
+    isDue,
     hold(bytes) {
       heldBytes += bytes;
       if (heldBytes <= peakBytes) return;
@@ -152,6 +153,15 @@ function contextOf(x: Execution, index: ContentReader, sliceSteps: number): Cont
           `${name} needs too much memory: use a lower LIMIT or a narrower query`,
         );
     },
+  };
+}
+
+/** Returns the meter of a read that runs in slices, and the test for the end of each. */
+export function paceOf(x: Execution, sliceSteps: number): Pace {
+  const meter = new Meter({ ...meterOf(x).limits, steps: workMaxOf(x, true) });
+  let dueSteps = sliceSteps;
+  return {
+    meter,
     isDue() {
       if (meter.steps < dueSteps) return false;
       dueSteps = meter.steps + sliceSteps;
