@@ -4,9 +4,11 @@ import { stemOf } from "../text/stem.ts";
 import { splitWords } from "../text/words.ts";
 import { readValues } from "../values.ts";
 import { distanceFrom } from "../vectors/distance.ts";
-import { allOf, anyOf, type Condition, known, noMatch, refined, scanning } from "./condition.ts";
-import { type Context, stepsPerDocument, stepsPerTerm, stepsPerTest, stepsPerTextByte } from "./context.ts";
+import { type Condition, noMatch } from "./condition.ts";
+import { type Context, stepsPerDocument, stepsPerTest, stepsPerTextByte } from "./context.ts";
 import { cellsCovering, isInCircle } from "./locations.ts";
+import { allOf, anyOf, Refined, Scan } from "./operators.ts";
+import { RangeCondition } from "./ranges.ts";
 import { spaceOf, spaces, type Weights } from "./reader.ts";
 import { PatternCondition, type Scope, TermCondition } from "./terms.ts";
 
@@ -26,7 +28,7 @@ export class Planner {
     const context = this.#context;
     switch (query.kind) {
       case "all":
-        return scanning(context, () => 0);
+        return new Scan(context, () => 0);
       case "none":
         return anyOf(context, []);
       case "and":
@@ -35,14 +37,14 @@ export class Planner {
         return this.#union(query.operands);
       case "not": {
         const operand = this.conditionOf(query.operand);
-        return scanning(context, (id) => (operand.score(id) === noMatch ? 0 : noMatch), operand);
+        return new Scan(context, (id) => (operand.score(id) === noMatch ? 0 : noMatch), operand);
       }
       case "optional": {
         const operand = this.conditionOf(query.operand);
-        return scanning(context, (id) => Math.max(operand.score(id), 0), operand);
+        return new Scan(context, (id) => Math.max(operand.score(id), 0), operand);
       }
       case "weight":
-        return refined(this.conditionOf(query.operand), (_, score) => score * query.weight || 0);
+        return new Refined(this.conditionOf(query.operand), (_, score) => score * query.weight || 0);
       case "word":
         return this.#terms(this.#wordScope(query.fields), [query.pattern]);
       case "stem":
@@ -54,7 +56,7 @@ export class Planner {
       case "missing":
         return new TermCondition(context, scopeOf(query.field, spaces.missing), String(query.field.id));
       case "range":
-        return this.#numbers(query.field, [[query.min, query.max]], 8, (view, at) => {
+        return new RangeCondition(context, query.field, [[query.min, query.max]], (view, at) => {
           const number = view.getFloat64(at, true);
           return number >= query.min && number <= query.max;
         });
@@ -62,7 +64,7 @@ export class Planner {
         return this.#circle(query);
       case "near": {
         const distanceOf = measuring(context, query.distance);
-        return scanning(context, (id) => ((distanceOf(id) ?? Number.NaN) <= query.radius ? 0 : noMatch));
+        return new Scan(context, (id) => ((distanceOf(id) ?? Number.NaN) <= query.radius ? 0 : noMatch));
       }
     }
   }
@@ -129,7 +131,7 @@ export class Planner {
       }
       return false;
     };
-    return refined(allOf(this.#context, terms), (id, score) => {
+    return new Refined(allOf(this.#context, terms), (id, score) => {
       meter.spend(stepsPerDocument);
       const document = index.open(id);
       return fields.some((field) => readValues(field, document, meter)?.texts.some(hasPhrase))
@@ -139,42 +141,10 @@ export class Planner {
   }
 
   #circle(circle: Circle): Condition {
-    return this.#numbers(circle.field, cellsCovering(circle), 16, (view, at) => {
+    return new RangeCondition(this.#context, circle.field, cellsCovering(circle), (view, at) => {
       this.#context.meter.spend(stepsPerLocation);
       return isInCircle(circle, view.getFloat64(at, true), view.getFloat64(at + 8, true));
     });
-  }
-
-  /** Matches a document if `test` accepts one of its stored values, which have `bytes` each. `ranges` cover all matches. */
-  #numbers(
-    field: Field,
-    ranges: readonly (readonly [min: number, max: number])[],
-    bytes: number,
-    test: (view: DataView, at: number) => boolean,
-  ): Condition {
-    const context = this.#context;
-    const { index, meter, hold } = context;
-    meter.spend(ranges.length * 4 * stepsPerTerm);
-    hold(ranges.length * rangeBytes);
-    const count = ranges.reduce((sum, [min, max]) => sum + index.countInRange(field, min, max), 0);
-    return {
-      estimate: () => known(count),
-      *forEachCandidate(visit) {
-        for (const [min, max] of ranges)
-          for (const visited of index.forEachInRange(field, min, max, visit)) {
-            meter.spend(stepsPerTerm + visited * stepsPerTest);
-            if (context.isDue()) yield;
-          }
-      },
-      prepare: () => known(undefined),
-      score(id) {
-        const stored = index.storedOf(id, field);
-        if (stored === undefined) return noMatch;
-        meter.spend(stored.to - stored.from);
-        for (let at = stored.from; at < stored.to; at += bytes) if (test(stored.view, at)) return 0;
-        return noMatch;
-      },
-    };
   }
 
   #wordScope(fields: readonly TextField[]): Scope {
@@ -219,5 +189,4 @@ function weightsOf(fields: readonly TextField[]): Weights {
 
 const stepsPerLocation = 100;
 const vectorBytesPerStep = 4;
-const rangeBytes = 80;
 const weightBytes = 80;

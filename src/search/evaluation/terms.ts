@@ -36,10 +36,6 @@ export class TermCondition implements Condition {
     return forEachWithAny(this.#context, this.count === 0 ? [] : [this.#term], visit);
   }
 
-  prepare(): Steps {
-    return known(undefined);
-  }
-
   score(id: number): number {
     return this.count === 0 ? noMatch : scoreOf(this.#context, id, this.#term, this.#weights, this.#rarity);
   }

@@ -35,13 +35,7 @@ export function* writeResults(
   { meter, isDue }: Pace,
 ): Steps {
   const writer = new HitWriter(out, request, open, meter);
-  function* writeHits(): Steps {
-    for (const hit of hits) {
-      writer.write(hit);
-      if (isDue()) yield;
-    }
-  }
-  yield* writeEnvelope(out, total, hits.length, 1 + writer.partsAfterKey, writeHits());
+  yield* writeEnvelope(out, total, hits.length, 1 + writer.partsAfterKey, writer.writeAll(hits, isDue));
 }
 
 /** Writes the reply of FT.SEARCH or FT.AGGREGATE around `count` results. In RESP2, each has `width` elements. */
@@ -101,7 +95,14 @@ class HitWriter {
     this.partsAfterKey = Number(request.withScores) + Number(request.withSortKeys) + Number(this.#hasContent);
   }
 
-  write(hit: Hit): void {
+  *writeAll(hits: readonly Hit[], isDue: () => boolean): Steps {
+    for (const hit of hits) {
+      this.#write(hit);
+      if (isDue()) yield;
+    }
+  }
+
+  #write(hit: Hit): void {
     const out = this.#out;
     const isMap = out.protocol === 3;
     this.#count(resultBytes);
