@@ -29,9 +29,8 @@ export const search: readonly Mutant[] = [
     rule,
     foundBy: ["simulator"],
     file: "engine/indexes/indexes.js",
-    right: "if (index.marks.count > 0 || !index.isBuilt)",
-    wrong: "if (index.marks.count > 0)",
-    also: { right: "index.marks.count === 0 && index.isBuilt", wrong: "index.marks.count === 0" },
+    right: "this.#awaited = readiness;\n            return readiness;",
+    wrong: 'return "ready";',
   },
   {
     name: "ties-in-local-order",

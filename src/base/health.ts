@@ -86,6 +86,10 @@ const loadingAlarm: Alarm = {
   detail: "The member answers LOADING until it has finished.",
 };
 
+export function isLoadingAlarm({ summary }: Alarm): boolean {
+  return summary === loadingAlarm.summary;
+}
+
 /** The alarm of a new node until it knows its cluster. */
 export const notJoinedAlarm: Alarm = {
   severity: "critical",
@@ -101,8 +105,7 @@ export function isUnjoined(members: readonly Pick<MemberHealth, "alarms">[]): bo
 
 /** Whether the only known node has not joined a cluster, or has yet to read the list of members from its disk. */
 export function isClusterUnknown(members: readonly Pick<MemberHealth, "alarms">[]): boolean {
-  const isLoading = members[0]?.alarms.some(({ summary }) => summary === loadingAlarm.summary) === true;
-  return isUnjoined(members) || (members.length === 1 && isLoading);
+  return isUnjoined(members) || (members.length === 1 && members[0]!.alarms.some(isLoadingAlarm));
 }
 
 /** Assesses the cluster's health. Both `kvorum status` and the dashboard show the result. */

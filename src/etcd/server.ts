@@ -108,7 +108,12 @@ export class EtcdServer implements CallHost {
     server.stats.etcd = this.stats;
     this.deadlines = new CallDeadlines(server.clock);
     this.#guard = new PortGuard(server);
-    this.#gate = new StartupGate(server, () => this.#poll());
+    // In a database of their own, the writes of etcd clients cannot take the memory of search indexes.
+    this.#gate = new StartupGate(
+      server,
+      () => this.#poll(),
+      () => server.replica.store.etcdDatabase === 0,
+    );
     const { replica, admission, memory, clientMemory, parts, settings, stats } = server;
     this.#store = { replica, admission, memory, clientMemory, parts, settings, stats, gate: this.#gate };
     this.#ownClient = new Client(this.#store, this.#outputPool);

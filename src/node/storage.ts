@@ -149,7 +149,7 @@ function inMemory(config: NodeConfig, { platform, logger, tls, answerShards }: S
     start: async () => {},
     abort: () => {},
     abandon: () => {},
-    handOver: async () => {},
+    handOver: async () => replica.beginShutdown(),
     async close() {
       await network?.close();
       await replica.close();

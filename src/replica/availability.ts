@@ -1,5 +1,5 @@
 import type { Replica, Store } from "./contract.ts";
-import { loading } from "./errors.ts";
+import { indexing, loading } from "./errors.ts";
 
 /** The facts from which a member's availability follows. */
 export interface AvailabilitySource extends Pick<Replica, "unavailability"> {
@@ -7,6 +7,7 @@ export interface AvailabilitySource extends Pick<Replica, "unavailability"> {
   readonly leaderlessMs?: number | undefined;
   /** For how long the member has lacked a leader or its data, not counting recovery. */
   readonly cutOffMs?: number;
+  readonly isIndexing?: boolean;
 }
 
 /**
@@ -35,6 +36,19 @@ export class Availability {
     return this.#source.unavailability === loading;
   }
 
+  /**
+   * Whether the member has loaded its data, and is building its search indexes. It rejects the commands of clients as during
+   * the load, but executes its own and those of other members.
+   */
+  get isIndexing(): boolean {
+    return this.#source.isIndexing === true;
+  }
+
+  /** The error with which any commands of clients are rejected; undefined if none are. */
+  get clientError(): string | undefined {
+    return this.growthError ?? (this.isIndexing ? indexing : undefined);
+  }
+
   /** The error with which reads are rejected, if they are. */
   get readError(): string | undefined {
     return this.#source.unavailability?.everything;
@@ -45,7 +59,7 @@ export class Availability {
     return this.readError ?? this.#source.unavailability?.everyWrite;
   }
 
-  /** The error with which writes that add data are rejected. If there is none, no command is rejected. */
+  /** The error with which writes that add data are rejected. */
   get growthError(): string | undefined {
     return this.writeError ?? this.#source.unavailability?.growth;
   }

@@ -24,6 +24,8 @@ export class Condition implements AvailabilitySource {
   shortage: Unavailability | undefined;
   /** Whether the state is being replaced because its hash differs from that of the majority. */
   isCorrupt = false;
+  /** See `Availability.isIndexing`. */
+  isIndexing = false;
   /** The code of the disk error that stopped all writing. */
   diskFailure: string | undefined;
   /** Whether this member discarded its log and snapshots because they diverged from the leader's log. */

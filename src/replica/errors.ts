@@ -6,6 +6,8 @@ export const loading: Unavailability = {
   growth: undefined,
 };
 
+export const indexing = "LOADING kvorum is building its search indexes: retry, or use another member";
+
 /**
  * Rejects every command while a member whose data differs from the majority's waits for a snapshot. The code
  * is LOADING so that clients retry.

@@ -207,6 +207,11 @@ export class MemoryReplica implements Replica {
     return { end() {} };
   }
 
+  /** Makes queries fail instead of waiting for a build. */
+  beginShutdown(): void {
+    this.#longReads.beginShutdown();
+  }
+
   async close(): Promise<void> {
     await this.#longWrite.ended;
     this.#isOpen = false;

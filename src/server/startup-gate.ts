@@ -26,13 +26,15 @@ export class StartupGate {
   readonly #waiting = new Map<Task, number>();
   /** The requests on connections that were accepted before the gate closed. */
   readonly #held: WaitList;
+  readonly #needsIndexes: () => boolean;
   #hasStarted: boolean;
   /** Whether the gate has opened because the member found no leader. */
   #lackedLeader = false;
   #isStopped = false;
 
-  /** `onOpen` is called before the first delayed task runs. */
-  constructor(server: GateParts, onOpen: () => void = () => {}) {
+  /** `onOpen` is called before the first delayed task runs. `needsIndexes` tells whether the load includes the search indexes. */
+  constructor(server: GateParts, onOpen: () => void = () => {}, needsIndexes: () => boolean = () => true) {
+    this.#needsIndexes = needsIndexes;
     this.#server = server;
     this.#onOpen = onOpen;
     const { clock, settings, replica } = server;
@@ -44,10 +46,8 @@ export class StartupGate {
   }
 
   get isOpen(): boolean {
-    const { access, replica } = this.#server;
-    return (
-      this.#isStopped || (this.#hasStarted && !replica.availability.isLoading && !access.early.lacksUsers)
-    );
+    const { access } = this.#server;
+    return this.#isStopped || (this.#hasStarted && !this.#isLoading() && !access.early.lacksUsers);
   }
 
   /** If the gate has opened without a leader and there is one now, closes it until the member has caught up. */
@@ -65,9 +65,9 @@ export class StartupGate {
 
   /** Resolves once the gate is open, `isWanted` returns false, or `catchUpMsMax` have passed since the data was loaded. */
   async outlastLoading(catchUpMsMax: number, isWanted: () => boolean): Promise<void> {
-    const { clock, replica } = this.#server;
+    const { clock } = this.#server;
     for (let sinceMs = clock.monotonicMs(); !this.isOpen && isWanted();) {
-      if (replica.availability.isLoading) sinceMs = clock.monotonicMs();
+      if (this.#isLoading()) sinceMs = clock.monotonicMs();
       else if (clock.monotonicMs() - sinceMs >= catchUpMsMax) return;
       await new Promise((resolve) => this.whenOpen(resolve));
     }
@@ -98,6 +98,11 @@ export class StartupGate {
   stop(): void {
     this.#isStopped = true;
     this.poll();
+  }
+
+  #isLoading(): boolean {
+    const { isLoading, isIndexing } = this.#server.replica.availability;
+    return isLoading || (isIndexing && this.#needsIndexes());
   }
 
   async #awaitStart(): Promise<void> {

@@ -50,6 +50,10 @@ export const searchLimits = {
   indexStepsPerSlice: 125_000,
   /** The time of each tick of 10 ms in which an index that is behind catches up. */
   indexMsPerTick: 4,
+  /** The interval at which a build that waits for memory is tried again. */
+  indexPollMs: 1,
+  /** How long a loading member waits for a paused build, because its stored settings or the leader's entries may make room. */
+  indexPauseMsMax: 1_000,
   /** Maximum steps of indexing between two log entries. It covers an entry of the usual maximum size that is all text. */
   indexBacklogStepsMax: 100_000_000,
   /** Maximum size of the keys that wait to be indexed, plus 1/16 of the indexes. Beyond it, they are built again. */

@@ -2,6 +2,7 @@ import {
   assessHealth,
   type Health,
   healthFrom,
+  isLoadingAlarm,
   isShutdownAlarm,
   type MemberHealth,
   type Problem,
@@ -58,7 +59,9 @@ function impairmentOf(member: MemberStatus, leader: string): MemberHealth["impai
   const { report, alarms } = member;
   if (alarms.some(isShutdownAlarm)) return "doubtful";
   if (report === undefined)
-    return hasCriticalAlarm(member) || catchUpProblem(member) ? "doubtful" : undefined;
+    return hasCriticalAlarm(member) || alarms.some(isLoadingAlarm) || catchUpProblem(member)
+      ? "doubtful"
+      : undefined;
   // A member with an almost full disk stores the writes of others until its reserve is used up.
   if (report.disk === "ENOSPC" && !report.notReady) return "doubtful";
   if (report.state !== "ok" || report.disk === "stalled") return "failed";

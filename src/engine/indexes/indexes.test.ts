@@ -90,6 +90,64 @@ test("a paused build is no work, and continues when there is room", () => {
   assert.deepEqual([statistics().progress, statistics().documents], [1, 40]);
 });
 
+/** Counts the keys that builds visit from now on. */
+function countVisits(): { keys: number } {
+  const keyspace = c.engine.keyspaces[0]!;
+  const walk = keyspace.walk.bind(keyspace);
+  const visits = { keys: 0 };
+  keyspace.walk = (from, count, visit) =>
+    walk(from, count, (handle, hash) => {
+      visits.keys++;
+      visit(handle, hash);
+    });
+  return visits;
+}
+
+function documentCounts(): number[] {
+  const { indexes } = c.engine;
+  return indexes.all.map((definition) => indexes.statisticsOf(definition).documents);
+}
+
+test("indexes that are created during a build, or built after SWAPDB, share one scan", () => {
+  using _ = lowerLimits({ indexStepsPerSlice: 1 });
+  for (let i = 0; i < 1_000; i++) c.run("HSET", `${i % 20}:${i}`, "t", "x");
+  const visits = countVisits();
+  for (let i = 0; i < 20; i++) {
+    create(`i${i}`, `PREFIX 2 ${i}: ${i}:1 SCHEMA t TEXT`);
+    c.engine.maintain();
+  }
+  while (c.engine.maintain());
+  assert.deepEqual([visits.keys, documentCounts()], [2_000, Array(20).fill(50)]);
+  for (const documents of [0, 50]) {
+    c.run("SWAPDB", 0, 1);
+    assert.ok(c.engine.indexes.isBuilding);
+    while (c.engine.maintain());
+    assert.deepEqual(documentCounts(), Array(20).fill(documents));
+  }
+  assert.equal(visits.keys, 3_000);
+});
+
+test("a query does not wait for the build of an older index", () => {
+  using _ = lowerLimits({ indexStepsPerSlice: 1 });
+  for (let i = 0; i < 500; i++) c.run("HSET", i, "t", "x");
+  create("older");
+  c.engine.maintain();
+  create("i", "PREFIX 1 49 SCHEMA t TEXT");
+  assert.equal(count(), "11");
+  assert.ok(documentCounts()[1]! < 100);
+});
+
+test("a large document enters many indexes in several slices, even if it is written between them", () => {
+  using _ = lowerLimits({ indexStepsPerSlice: 1 });
+  c.run("HSET", "k", "t", wordsOf(0, 2_000));
+  c.transaction(...["a", "b", "c", "i"].map((name) => ["FT.CREATE", name, "SCHEMA", "t", "TEXT"]));
+  const { indexes, revision } = c.engine;
+  indexes.buildUpTo(revision);
+  assert.deepEqual(documentCounts(), [1, 0, 0, 0]);
+  for (let i = 0; i < 4 && indexes.buildUpTo(revision) !== "ready"; i++) c.run("HSET", "k", "views", i);
+  assert.deepEqual([indexes.isBuilding, documentCounts()], [false, [1, 1, 1, 1]]);
+});
+
 test("documents that are replaced in a full store cannot grow an index without bound", () => {
   create("i", "SCHEMA t TEXT SORTABLE NOINDEX");
   for (let i = 0; i < 14; i++) c.run("HSET", i, "t", "x");

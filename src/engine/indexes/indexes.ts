@@ -1,9 +1,11 @@
+import { assert } from "../../base/assert.ts";
 import { limits } from "../../base/limits.ts";
 import type { IndexStatistics } from "../../search/replies/info.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
 import type { Arena } from "../storage/memory/arena.ts";
 import { readKeyOf } from "../storage/memory/record-key.ts";
 import { Span } from "../storage/trees/item.ts";
+import { Build } from "./build.ts";
 import type { ContentReader } from "./content-reader.ts";
 import type { DefinitionSource, IndexDefinition } from "./definition.ts";
 import { IndexBytes } from "./index-bytes.ts";
@@ -16,18 +18,26 @@ import { SearchIndex } from "./search-index.ts";
 interface Host extends Omit<Memory, "hashKey"> {
   readonly indexDefinitions: DefinitionSource;
   readonly keyspaces: readonly Keyspace[];
+  readonly isInTransaction: boolean;
 }
 
 /** The memory that a member has for its indexes. */
 export interface Room {
   /** The bytes by which they may grow. It is negative if they must stop. */
   freeBytes(): number;
-  /** Whether a build has to wait for memory that is being released, which the call may also start. */
-  awaitsRelease(isForQuery: boolean): boolean;
+  /** Whether a build has to wait for memory that is being released, which the call may also start. `isAwaited` means that clients wait for it. */
+  awaitsRelease(isAwaited: boolean): boolean;
 }
 
-/** How far an index is from answering a query: not at all, by further slices, or by memory. */
-export type Readiness = "ready" | "behind" | "paused";
+/**
+ * The result of a slice of indexing:
+ *
+ * - `ready`: the index can answer a query.
+ * - `working`: the next slice continues.
+ * - `awaitsMemory`: memory is being released. Further slices are useless until other events have run.
+ * - `paused`: the build needs memory that only an operator or the application can free.
+ */
+export type Readiness = "ready" | "working" | "awaitsMemory" | "paused";
 
 /**
  * The search indexes of database 0. Only their definitions are replicated. Each member derives the content, and follows
@@ -37,19 +47,18 @@ export class Indexes {
   /** The keyspace whose writes must be marked; undefined while there is no content. */
   keyspace: Keyspace | undefined = undefined;
   room: Room = { freeBytes: () => Number.POSITIVE_INFINITY, awaitsRelease: () => false };
-  /** Whether a query may wait for the release of memory. Otherwise it builds as far as there is room, and then fails. */
-  mayWait = true;
-  /** Set by a query that waits for the release of memory. Further slices are useless until other events have run. */
-  isWaiting = false;
   readonly #host: Host;
   readonly #definitions: DefinitionSource;
   readonly #smallPages: Arena;
   readonly #contents = new Map<string, { readonly revision: number; readonly index: SearchIndex }>();
   readonly #prefixes = new PrefixTable<SearchIndex>();
   readonly #bytes = new IndexBytes();
-  /** The indexes with marks, and those with an incomplete build, in the order in which they get their turns. */
+  /** The indexes with marks, in the order in which they get their turns. */
   readonly #marked = new Set<SearchIndex>();
-  readonly #unbuilt = new Set<SearchIndex>();
+  /** The incomplete builds, oldest first. Background work continues only the first. */
+  readonly #builds: Build[] = [];
+  /** See `readinessDuring`. */
+  #awaited: Readiness = "ready";
   /** The steps that writes have earned for background work. It is negative after a document that took more. */
   #credit = 0;
   /** The size of the keys at the last background work. */
@@ -84,17 +93,22 @@ export class Indexes {
     return this.#marked.size > 0;
   }
 
-  /** Whether any index has marks or an incomplete build. */
-  get isBehind(): boolean {
-    return this.hasMarks || this.#unbuilt.size > 0;
+  /** Whether a build is incomplete, or may be about to start. */
+  get isBuilding(): boolean {
+    return this.#builds.length > 0 || (this.#definitions.size > 0 && this.#isOutdated);
+  }
+
+  /** Whether the oldest build has paused. */
+  get isPaused(): boolean {
+    return this.#builds.length > 0 && this.#obstacleTo(this.#builds[0]!, false) === "paused";
   }
 
   /** Returns the figures of an index as far as it has caught up. It indexes nothing, so it is allowed in a transaction. */
   statisticsOf({ name, revision }: IndexDefinition): IndexStatistics {
     const content = this.#contents.get(name);
     if (content?.revision !== revision) return notStarted;
-    const { index } = content;
-    return { ...index.statistics, isPaused: !index.isBuilt && this.#buildState(index, false) === "paused" };
+    const { build, statistics } = content.index;
+    return { ...statistics, isPaused: build !== undefined && this.#obstacleTo(build, false) === "paused" };
   }
 
   /** Notes that the record of a collection in `keyspace` is about to change. */
@@ -136,7 +150,7 @@ export class Indexes {
     return count;
   }
 
-  /** Returns the content of an existing index. Must not be called in a transaction. */
+  /** Returns the content of an existing index. */
   open({ name }: IndexDefinition): SearchIndex {
     this.#follow();
     return this.#contents.get(name)!.index;
@@ -150,22 +164,56 @@ export class Indexes {
 
   /** Processes the marks of an index for about `markSteps`, and continues its build for one slice. Also excludes what has expired. */
   catchUp(index: SearchIndex, markSteps: number): Readiness {
+    this.#assertCommitted();
     const steps = markSteps - this.#processMarks(index, markSteps);
+    const readiness = index.build === undefined ? "ready" : this.#buildForClients(index.build);
     if (!index.isBuilt) {
-      const state = this.#buildState(index, true);
-      this.isWaiting = state === "behind";
-      if (state !== "ready") return state;
-      this.#change(index, () => index.build(limits.indexStepsPerSlice));
+      this.#awaited = readiness;
+      return readiness;
     }
-    if (index.marks.count > 0 || !index.isBuilt) return "behind";
+    if (index.marks.count > 0) return "working";
     const isComplete = this.#change(index, () => index.markExpired());
     this.#processMarks(index, steps);
-    return isComplete && index.marks.count === 0 && index.isBuilt ? "ready" : "behind";
+    return isComplete && index.marks.count === 0 && index.isBuilt ? "ready" : "working";
+  }
+
+  /** Calls `read`. If that waits for a build, returns the result of its `catchUp`, and otherwise "ready". */
+  readinessDuring(read: () => void): Readiness {
+    this.#awaited = "ready";
+    read();
+    return this.#awaited;
+  }
+
+  /** Runs one slice of the builds of the indexes that were created up to a revision. */
+  buildUpTo(revision: number): Readiness {
+    this.#follow();
+    const build = this.#builds.find((each) => each.revision <= revision);
+    return build === undefined ? "ready" : this.#buildForClients(build);
+  }
+
+  /**
+   * Moves the newer half of the oldest build's indexes to a later build, and releases their memory. If not all fit, the older
+   * ones are likely those that were complete before a restart. Returns false if that build has only one index.
+   */
+  postponeNewest(): boolean {
+    this.#follow();
+    const [build] = this.#builds;
+    if (build === undefined || build.indexes.size < 2) return false;
+    const newest = [...this.#contents]
+      .filter(([, { index }]) => index.build === build)
+      .sort(([, a], [, b]) => a.revision - b.revision)
+      .slice(build.indexes.size >> 1);
+    if (build === this.#builds.at(-1)) this.#builds.push(new Build());
+    for (const [name] of newest) {
+      this.#discard(name);
+      this.#definitions.changed.add(name);
+    }
+    return this.#follow();
   }
 
   /**
    * Does about `steps` of background work, and as much more as writes have earned. Returns whether it should be called
-   * again soon. Must not be called while a write is uncommitted.
+   * again soon.
    */
   maintain(steps: number): boolean {
     if (this.keyspace === undefined && this.#definitions.size === 0 && this.#definitions.changed.size === 0)
@@ -182,12 +230,12 @@ export class Indexes {
       if (this.#credit <= floor) break;
       this.#credit -= this.#processMarks(index, this.#credit - floor);
     }
-    const hasBuilt = steps > 0 && this.#build(Math.max(floor, this.#credit - steps), floor);
+    const hasBuilt = steps > 0 && this.#buildInBackground(steps, floor);
     if (!this.hasMarks) this.#credit = Math.min(0, this.#credit);
     return this.#defragment() || hasBuilt || hadMarks;
   }
 
-  /** Does one step that releases memory. Returns false if there is no such work. Must not be called while a write is uncommitted. */
+  /** Does one step that releases memory. Returns false if there is no such work. */
   compact(): boolean {
     return this.keyspace !== undefined && (this.#follow() || this.#defragment());
   }
@@ -198,6 +246,15 @@ export class Indexes {
     for (const name of this.#contents.keys()) this.#discard(name);
     this.keyspace = undefined;
     this.#credit = 0;
+  }
+
+  /** Whether `#follow` has work. */
+  get #isOutdated(): boolean {
+    return this.#definitions.changed.size > 0 || this.keyspace !== this.#host.keyspaces[0];
+  }
+
+  #assertCommitted(): void {
+    assert(!this.#host.isInTransaction, "no uncommitted write is indexed, because a rollback marks nothing");
   }
 
   get #freeSmallBytes(): number {
@@ -215,8 +272,11 @@ export class Indexes {
     this.#bytes.count(index, 1);
     if (index.marks.count > 0) this.#marked.add(index);
     else this.#marked.delete(index);
-    if (!index.isBuilt) this.#unbuilt.add(index);
-    else if (this.#unbuilt.size > 0) this.#unbuilt.delete(index);
+    if (index.omittedHash !== Number.POSITIVE_INFINITY) {
+      const build = index.build ?? this.#join(index, Number.POSITIVE_INFINITY);
+      build.cursor = Math.min(build.cursor, index.omittedHash);
+      index.omittedHash = Number.POSITIVE_INFINITY;
+    }
     return result;
   }
 
@@ -231,27 +291,53 @@ export class Indexes {
     return used;
   }
 
+  /** Adds an index to a build that has not begun. */
+  #join(index: SearchIndex, revision: number): Build {
+    if (this.#builds.at(-1)?.cursor !== 0) this.#builds.push(new Build());
+    const build = this.#builds.at(-1)!;
+    build.indexes.add(index);
+    build.revision = Math.min(build.revision, revision);
+    index.build = build;
+    return build;
+  }
+
+  #end(build: Build): void {
+    for (const index of build.indexes) index.build = undefined;
+    this.#builds.splice(this.#builds.indexOf(build), 1);
+  }
+
+  /** Continues a build for about `steps`, and returns the steps used. */
+  #run(build: Build, steps: number): number {
+    const used = build.run(steps, this.keyspace!, this.#prefixes, this.#bytes);
+    if (build.progress === 1) this.#end(build);
+    return used;
+  }
+
+  /** Runs one slice of a build for which clients wait. */
+  #buildForClients(build: Build): Readiness {
+    const obstacle = this.#obstacleTo(build, true);
+    if (obstacle === undefined) this.#run(build, limits.indexStepsPerSlice);
+    return obstacle ?? "working";
+  }
+
   /**
-   * Builds one index after the other, until the credit has fallen to `floor`. If the index may not fit, the build
-   * continues down to `urgentFloor`, or writes would take the memory that it had before a restart. Returns false if it has stopped.
+   * Continues the oldest build for about `steps`. If its rest may not fit, it uses the credit down to `floor`. Otherwise
+   * writes would take that memory, and overfill the members that have finished. Returns false if it has stopped.
    */
-  #build(floor: number, urgentFloor: number): boolean {
-    for (const index of this.#unbuilt) {
-      while (!index.isBuilt) {
-        if (this.#buildState(index, false) !== "ready") return false;
-        const isUrgent = this.#unbuilt.size * index.unbuiltBytes > this.room.freeBytes();
-        const steps = Math.min(this.#credit - (isUrgent ? urgentFloor : floor), limits.indexStepsPerSlice);
-        if (steps <= 0) return true;
-        this.#credit -= this.#change(index, () => index.build(steps));
-      }
+  #buildInBackground(steps: number, floor: number): boolean {
+    const usualFloor = Math.max(floor, this.#credit - steps);
+    for (let build = this.#builds[0]; build !== undefined; build = this.#builds[0]) {
+      if (this.#obstacleTo(build, false) !== undefined) return false;
+      const stepsLeft = this.#credit - (build.remainingBytes > this.room.freeBytes() ? floor : usualFloor);
+      if (stepsLeft <= 0) return true;
+      this.#credit -= this.#run(build, Math.min(stepsLeft, limits.indexStepsPerSlice));
     }
     return false;
   }
 
-  /** Whether a build can continue now, soon, or only after more memory is made available. */
-  #buildState(index: SearchIndex, isForQuery: boolean): Readiness {
-    if (this.mayWait && this.room.awaitsRelease(isForQuery)) return "behind";
-    return index.hasPages && this.#mayGrow(buildExcessBytes) ? "ready" : "paused";
+  #obstacleTo(build: Build, isAwaited: boolean): "awaitsMemory" | "paused" | undefined {
+    if (this.room.awaitsRelease(isAwaited)) return "awaitsMemory";
+    return build.hasPages && this.#mayGrow(buildExcessBytes) ? undefined : "paused";
   }
 
   /** Whether the store is within its limit, or the indexes have grown by at most `excessBytes` since it was. */
@@ -272,6 +358,7 @@ export class Indexes {
 
   /** Creates and discards contents to match the definitions and the keyspace of database 0. Returns whether either had changed. */
   #follow(): boolean {
+    this.#assertCommitted();
     const definitions = this.#definitions;
     const { changed } = definitions;
     const keyspace = definitions.size === 0 ? undefined : this.#host.keyspaces[0]!;
@@ -297,7 +384,7 @@ export class Indexes {
     const index = new SearchIndex(schema, keyspace, { pages, segments, context, hashKey: keyspace.hashKey });
     this.#contents.set(name, { revision, index });
     this.#bytes.count(index, 1);
-    this.#unbuilt.add(index);
+    this.#join(index, revision);
     for (const prefix of schema.prefixes) this.#prefixes.add(prefix, index);
   }
 
@@ -306,7 +393,8 @@ export class Indexes {
     if (index === undefined) return;
     this.#contents.delete(name);
     this.#bytes.count(index, -1);
-    for (const indexes of [this.#marked, this.#unbuilt, this.#bytes.fragmented]) indexes.delete(index);
+    for (const indexes of [this.#marked, this.#bytes.fragmented]) indexes.delete(index);
+    if (index.build?.indexes.delete(index) && index.build.indexes.size === 0) this.#end(index.build);
     for (const prefix of index.schema.prefixes) this.#prefixes.remove(prefix, index);
     index.close();
   }

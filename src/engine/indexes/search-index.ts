@@ -1,3 +1,4 @@
+import { assert } from "../../base/assert.ts";
 import { limits } from "../../base/limits.ts";
 import { Meter } from "../../base/meter.ts";
 import { isStagingName } from "../../protocol/staging-name.ts";
@@ -14,29 +15,27 @@ import { readKeyOf } from "../storage/memory/record-key.ts";
 import { classes } from "../storage/memory/size-classes.ts";
 import { mayHaveFieldTtls } from "../storage/trees/head.ts";
 import { Span } from "../storage/trees/item.ts";
+import type { Build } from "./build.ts";
 import { Content } from "./content.ts";
 import { ContentReader } from "./content-reader.ts";
 import type { Version } from "./documents.ts";
 import type { IndexPages } from "./index-pages.ts";
-import { hasKeyType, isIndexed, openDocument } from "./key-documents.ts";
+import { hasKeyType, openDocument } from "./key-documents.ts";
 import { KeyQueue } from "./key-queue.ts";
 import type { Memory } from "./named-records.ts";
 
 /**
  * Keeps the content of one index up to date with a keyspace. Writes only mark keys, and the content catches up later.
  * Only `mark` may be called while a write is uncommitted, because a rollback marks nothing.
- *
- * The index is built by a cursor that visits the keys in hash order:
- *
- *     hash   0 ───────────────────── cursor ───────────────────── 2^31
- *              indexed or marked       │  indexed when the cursor gets there
  */
 export class SearchIndex {
   readonly schema: Schema;
   /** The keys that may have changed since they were indexed. */
   readonly marks: KeyQueue = new KeyQueue();
-  /** The hash from which the build continues, or Infinity when it is complete. */
-  cursor = 0;
+  /** The scan that has yet to add some documents; undefined if there is none. */
+  build: Build | undefined;
+  /** The lowest hash of the documents that `processMarks` has left out, or Infinity. The caller resets it. */
+  omittedHash: number = Number.POSITIVE_INFINITY;
   readonly #keyspace: Keyspace;
   readonly #pages: IndexPages;
   readonly #content: Content;
@@ -52,16 +51,11 @@ export class SearchIndex {
   }
 
   get isBuilt(): boolean {
-    return this.cursor === Number.POSITIVE_INFINITY;
+    return this.build === undefined;
   }
 
   get residentBytes(): number {
     return emptyBytes + this.#content.residentBytes + this.#pages.overheadBytes + this.marks.residentBytes;
-  }
-
-  /** An estimate of what the rest of the build adds, which is too high at its start. */
-  get unbuiltBytes(): number {
-    return this.residentBytes * Math.max(0, 2 ** 31 / (this.cursor + 1) - 1);
   }
 
   /** Whether every arena can still open a page for each size class that one document may need. */
@@ -89,7 +83,7 @@ export class SearchIndex {
       vectorBytes,
       failures,
       lastFailure: this.#lastFailure,
-      progress: Math.min(1, this.cursor / 2 ** 31),
+      progress: this.build?.progress ?? 1,
     };
   }
 
@@ -107,8 +101,8 @@ export class SearchIndex {
   }
 
   /**
-   * Processes marks for about `steps`, and returns the steps used. Without `mayGrow`, a changed document is left to the
-   * build, which makes the index incomplete.
+   * Processes marks for about `steps`, and returns the steps used. Without `mayGrow`, a changed document is left
+   * out, and a build has to add it.
    */
   processMarks(steps: number, mayGrow: boolean): number {
     const keyspace = this.#keyspace;
@@ -117,44 +111,31 @@ export class SearchIndex {
       const handle = keyspace.peek(bytes, from, to);
       const isDocument =
         handle !== 0 && hasKeyType(keyspace, handle, this.schema) && !isStagingName(bytes, from, to);
-      const isAhead = isDocument && !this.isBuilt && keyspace.hashOf(handle) >= this.cursor;
+      const isAhead =
+        isDocument &&
+        this.build !== undefined &&
+        keyspace.hashOf(handle) >= this.build.cursor &&
+        this.#content.documents.records.find(key) === 0;
       this.#refresh(isDocument && !isAhead ? handle : 0, mayGrow);
     }
     return this.#steps;
   }
 
-  /** Continues the build for about `steps`, and returns the steps used. */
-  build(steps: number): number {
-    const keyspace = this.#keyspace;
-    let lastHash = -1;
-    const visit = (handle: number): void => {
-      this.#steps += stepsPerKey;
-      if (!isIndexed(keyspace, handle, this.schema)) return;
-      readKeyOf(keyspace.arena, handle, key);
-      // After a large document, the next slice has to check the memory first. Keys with one hash stay together.
-      const hash = keyspace.hashOf(handle);
-      if (this.#steps > steps + largeSteps && hash !== lastHash) this.cursor = Math.min(this.cursor, hash);
-      else {
-        lastHash = hash;
-        this.#refresh(handle, true);
-      }
-    };
-    for (this.#steps = 0; !this.isBuilt && this.#steps < steps && this.hasPages;) {
-      const from = this.cursor;
-      // A visit lowers the cursor if its document does not fit.
-      this.cursor = Number.POSITIVE_INFINITY;
-      const next = keyspace.walk(from, keysPerCheck, visit);
-      if (next >= 0) this.cursor = Math.min(this.cursor, next);
-    }
-    return this.#steps + stepsPerKey;
+  /** Indexes a record for the build, and returns the steps used. An existing document is up to date or marked. */
+  add(handle: number): number {
+    this.#steps = 0;
+    readKeyOf(this.#keyspace.arena, handle, key);
+    if (this.#content.documents.records.find(key) === 0) this.#refresh(handle, true);
+    return this.#steps;
   }
 
   /**
    * Marks the documents that have expired or lost fields, although no log entry has removed those yet. Sets `metOverdue`
    * for one that only a read's estimate of the time has expired. Returns false if there are too many for one call.
-   * The index must have no marks. Only strings have leases, so no document expires with one.
+   * Only strings have leases, so no document expires with one.
    */
   markExpired(): boolean {
+    assert(this.isBuilt && this.marks.count === 0, "an index is up to date before a query reads it");
     const keyspace = this.#keyspace;
     const { estimate, wallAheadMs } = keyspace.context;
     if (keyspace.earliestDeadline > estimate) return true;
@@ -195,7 +176,7 @@ export class SearchIndex {
       return;
     }
     if (id !== 0) content.remove(id);
-    if (handle !== 0) this.cursor = Math.min(this.cursor, this.#keyspace.hashOf(handle));
+    if (handle !== 0) this.omittedHash = Math.min(this.omittedHash, this.#keyspace.hashOf(handle));
   }
 
   #analyze(handle: number): Analysis | undefined {
@@ -231,11 +212,9 @@ export class SearchIndex {
   }
 }
 
-const stepsPerKey = 250;
+export const stepsPerKey = 250;
 const stepsPerToken = 700;
 const stepsPerFailure = 5_000;
-const largeSteps = 1_000_000;
-const keysPerCheck = 4;
 /** The heap of the objects of an index without documents. */
 const emptyBytes = 10_000;
 const key = new Span();

@@ -48,6 +48,7 @@ export class LocalAlarms {
       stateAlarm(server),
       unavailabilityAlarm(server),
       stallAlarm(server),
+      indexAlarm(server),
       lostEntriesAlarm(server),
       shardAlarm(server),
       voterAlarm(server),
@@ -209,7 +210,7 @@ function unavailabilityAlarm({
 }: ServerContext): Alarm | undefined {
   if (unavailability === corrupt) return undefined;
   if (unavailability === loading && parts.clusterId() === "") return notJoinedAlarm;
-  const error = availability.growthError;
+  const error = availability.clientError;
   return error === undefined ? undefined : refusalAlarm(error);
 }
 
@@ -218,6 +219,17 @@ function stallAlarm({ replica: { stall, availability } }: ServerContext): Alarm 
   const { reason, advice } = stallTexts[stall.cause];
   const detail = `The member cannot complete requests, and is not ready. ${advice}`;
   return { severity: "critical", summary: reason, detail };
+}
+
+function indexAlarm({ replica: { store, availability } }: ServerContext): Alarm | undefined {
+  if (!store.indexes.isBuilding || !availability.hasData || availability.isIndexing) return undefined;
+  if (store.indexes.isPaused) {
+    const detail =
+      "Its queries fail with OOM. Free memory, raise the limit, or drop the index. FT.INFO shows which one is paused.";
+    return { severity: "warning", summary: "a search index does not fit in memory", detail };
+  }
+  const detail = "Its queries wait until it is complete. FT.INFO at this member shows the progress.";
+  return { severity: "warning", summary: "building a search index", detail };
 }
 
 function lostEntriesAlarm({ replica }: ServerContext): Alarm | undefined {

@@ -364,6 +364,7 @@ function leaderOn(machine: Machine) {
 
 const fit = (delayMs: number, other: Partial<Fitness> = {}): Fitness => ({
   wasSlow: false,
+  isReady: true,
   delayMs,
   ...other,
 });
@@ -459,10 +460,25 @@ test("a slow leader makes one attempt at a time, within its term, and tries agai
   ]);
 });
 
+test("a leader that builds its search indexes hands over to a ready member, once there is one", async () => {
+  using machine = new Machine();
+  const availability = overlay(idle.replica.availability, { isIndexing: true });
+  const { leader } = leaderOn(machine);
+  await leader.leaveWhileIndexing();
+  assert.deepEqual(machine.asked, []);
+  Object.assign(machine.replica, { availability });
+  machine.replies = { n2: { wasSlow: false }, n3: "down" };
+  await leader.leaveWhileIndexing();
+  assert.deepEqual(machine.transfers, []);
+  machine.replies = { n2: { wasSlow: false }, n3: fit(1) };
+  await leader.leaveWhileIndexing();
+  assert.deepEqual(machine.transfers, ["n3"]);
+});
+
 test("a member reports its worst recent delay, if it can serve writes", async () => {
   using machine = new Machine();
   const { leader, endPeriods } = leaderOn(machine);
-  assert.deepEqual(leader.fitness, { wasSlow: false });
+  assert.deepEqual(leader.fitness, { wasSlow: false, isReady: true });
   await endPeriods({ diskMs: 1, cpuMs: 2, loadMs: 4 });
   assert.deepEqual(leader.fitness, fit(7));
   await endPeriods({ diskMs: 3 });

@@ -78,6 +78,7 @@ export class HealthMonitor implements HealthView {
     const checking = this.#clock.every(checkMs, () => {
       vitals.writeDelay.watch();
       this.#forgetStopped();
+      void this.#slowLeader?.leaveWhileIndexing();
       const isHealthy = alarms.length === 0 && server.replica.stall === undefined;
       if (!throttle.isDue(isHealthy ? server.activityCount : undefined)) return;
       alarms = this.alarmsOf(this.#id);

@@ -10,6 +10,8 @@ import { type Delay, totalMsOf, type WriteDelay } from "./write-delay.ts";
 export type Fitness = {
   /** The highest delay of the member's recent periods; absent if it has measured none, or cannot serve writes. */
   readonly delayMs?: number;
+  /** Set if the member serves clients. */
+  readonly isReady?: true;
   /** Whether it was too slow as the leader within `limits.slowLeaderMemoryMs`. */
   readonly wasSlow: boolean;
   /** The term in which it lacked CPU time as the leader, if that has ended with the transfer. */
@@ -43,12 +45,13 @@ export class SlowLeader {
   get fitness(): Fitness {
     const { clock, replica } = this.#server;
     const totals = this.#delay.periods.map(totalMsOf);
-    const isFit = totals.length > 0 && !replica.unavailability && unreadiness(this.#server) === "";
+    const isReady = !replica.unavailability && unreadiness(this.#server) === "";
     const { term = 0, atMs = Number.NEGATIVE_INFINITY, lackedCpu = false } = this.#transfer ?? {};
     const wasSlow = clock.monotonicMs() - atMs < limits.slowLeaderMemoryMs;
     return {
       wasSlow,
-      ...(isFit && { delayMs: Math.max(...totals) }),
+      ...(isReady && { isReady }),
+      ...(isReady && totals.length > 0 && { delayMs: Math.max(...totals) }),
       ...(wasSlow && lackedCpu && totals.at(-1)! < limits.slowWriteMs && { overloadedTerm: term }),
     };
   }
@@ -75,12 +78,34 @@ export class SlowLeader {
     this.#isBusy = false;
   }
 
-  async #handOver(term: number, delayMs: number, lacksCpu: boolean): Promise<void> {
-    const { replica, parts, clock } = this.#server;
+  /** Transfers leadership to a ready voter while this member rejects clients, because some of them use only the leader. */
+  async leaveWhileIndexing(): Promise<void> {
+    const { replica, parts } = this.#server;
+    const isNeeded = (): boolean => replica.leads && replica.availability.isIndexing;
+    if (!isNeeded() || this.#isBusy) return;
+    this.#isBusy = true;
+    const ready = (await this.#askVoters()).find(({ isReady }) => isReady);
+    if (ready !== undefined && isNeeded()) {
+      parts.logger.error(
+        `transferring leadership to ${ready.id}, because this member is building its search indexes`,
+      );
+      // The next call tries again.
+      await replica.administration!.transferLeadership(ready.id).catch(() => {});
+    }
+    this.#isBusy = false;
+  }
+
+  #askVoters(): Promise<(Partial<Fitness> & { readonly id: NodeId })[]> {
+    const { replica, parts } = this.#server;
     const voters = replica.status!.configuration.members.filter(
       ({ id, isVoter }) => isVoter && id !== parts.nodeId,
     );
-    const replies = await Promise.all(voters.map(async ({ id }) => ({ ...(await this.#ask(id)), id })));
+    return Promise.all(voters.map(async ({ id }) => ({ ...(await this.#ask(id)), id })));
+  }
+
+  async #handOver(term: number, delayMs: number, lacksCpu: boolean): Promise<void> {
+    const { replica, parts, clock } = this.#server;
+    const replies = await this.#askVoters();
     const followsLeadership = replies.some(({ overloadedTerm }) => overloadedTerm === term - 1);
     if (lacksCpu && this.#fastTerm !== term && followsLeadership) return;
     const [best] = replies

@@ -2,10 +2,12 @@ import { assert } from "../../base/assert.ts";
 import { limits } from "../../base/limits.ts";
 import { allocations } from "../../base/memory/allocations.ts";
 import type { Slice } from "../../engine/executor/execution.ts";
+import type { Readiness } from "../../engine/indexes/indexes.ts";
 import type { State } from "../../engine/state/state.ts";
 import { activity } from "../../platform/activity.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Origin } from "../contract.ts";
+import { loading, stopped } from "../errors.ts";
 import { WaitList } from "../hold.ts";
 
 type ReadState = Pick<State, "partlyWritten" | "limits" | "indexes">;
@@ -26,12 +28,15 @@ export class LongReads {
   readonly #clock: Clock;
   readonly #listener: LongReadsListener;
   readonly #running = new Map<Origin, Slice>();
+  /** The queries that wait for the build of an index. They share one turn, so that their number does not slow down other reads. */
+  readonly #waiting = new Map<Origin, Slice>();
   /** The bytes that each running read has allocated, and their sum. */
   readonly #allocated = new Map<Origin, number>();
   #allocatedBytes = 0;
   readonly #held: WaitList;
   #isScheduled = false;
   #isOpen = true;
+  #isStopping = false;
 
   constructor(state: ReadState, clock: Clock, listener: LongReadsListener) {
     this.#state = state;
@@ -41,7 +46,7 @@ export class LongReads {
   }
 
   has(origin: Origin): boolean {
-    return this.#running.size > 0 && this.#running.has(origin);
+    return !this.isIdle && (this.#running.has(origin) || this.#waiting.has(origin));
   }
 
   /** Whether a read of this origin is running. If so, its next request is held until that is answered. */
@@ -57,21 +62,24 @@ export class LongReads {
     this.#continueSoon();
   }
 
+  /** Makes queries fail instead of waiting for a build. */
+  beginShutdown(): void {
+    this.#isStopping = true;
+  }
+
   close(): void {
     this.#isOpen = false;
   }
 
-  /** Completes all reads without yielding, because the data is about to be replaced. No write may be partly applied. */
+  /** Completes all reads without yielding, because the data is about to be replaced. Queries that wait for a build fail. */
   finishAll(): void {
     assert(this.#state.partlyWritten === 0 || this.isIdle, "a read does not see half of a write");
-    const { indexes } = this.#state;
-    indexes.mayWait = false;
-    for (const [origin, slice] of this.#running) this.#run(origin, slice, Number.POSITIVE_INFINITY);
-    indexes.mayWait = true;
+    for (const [origin, slice] of [...this.#running, ...this.#waiting])
+      this.#run(origin, slice, Number.POSITIVE_INFINITY, this.#isStopping ? stopped : loading.everything);
   }
 
   get isIdle(): boolean {
-    return this.#running.size === 0;
+    return this.#running.size === 0 && this.#waiting.size === 0;
   }
 
   #count(origin: Origin, bytes: number, isDone: boolean): void {
@@ -89,31 +97,56 @@ export class LongReads {
 
   #continue(): void {
     this.#isScheduled = false;
-    const [first] = this.#running;
-    if (!this.#isOpen || first === undefined) return;
+    if (!this.#isOpen || this.isIdle) return;
     if (this.#state.partlyWritten !== 0) {
       this.#clock.after(limits.readMsPerTurn, () => this.#continueSoon());
       return;
     }
     this.#listener.beforeTurn?.();
-    this.#run(...first, this.#clock.monotonicMs() + limits.readMsPerTurn);
-    if (this.#running.size === 0) return;
-    if (this.#state.indexes.isWaiting) this.#clock.after(memoryPollMs, () => this.#continueSoon());
+    this.#runFirstOf(this.#running);
+    const awaitsMemory = this.#runFirstOf(this.#waiting) === "awaitsMemory";
+    if (this.isIdle) return;
+    if (awaitsMemory && this.#running.size === 0)
+      this.#clock.after(limits.indexPollMs, () => this.#continueSoon());
     else this.#continueSoon();
   }
 
-  /** Continues one read until the monotonic time `untilMs`. */
-  #run(origin: Origin, slice: Slice, untilMs: number): void {
-    const bytesBefore = allocations.bytes;
+  #runFirstOf([first]: ReadonlyMap<Origin, Slice>): Readiness | undefined {
+    // A reply may have started a long write.
+    if (first === undefined || this.#state.partlyWritten !== 0) return undefined;
+    const untilMs = this.#clock.monotonicMs() + limits.readMsPerTurn;
+    return this.#run(...first, untilMs, this.#isStopping ? stopped : undefined);
+  }
+
+  /** Continues one read until the monotonic time `untilMs`. With a `refusal`, it gets that error instead of waiting for a build. */
+  #run(origin: Origin, slice: Slice, untilMs: number, refusal: string | undefined): Readiness {
     const isAborted = origin.isGone || origin.abortsRead?.() === true;
-    const { indexes } = this.#state;
-    indexes.isWaiting = false;
-    let isDone = slice(isAborted) || isAborted;
-    while (!isDone && !indexes.isWaiting && this.#clock.monotonicMs() < untilMs) isDone = slice();
-    this.#count(origin, allocations.bytes - bytesBefore, isDone);
+    let isDone = false;
+    let readiness: Readiness;
+    let bytes = 0;
+    do {
+      const bytesBefore = allocations.bytes;
+      readiness = this.#state.indexes.readinessDuring(() => {
+        isDone = slice(isAborted) || isAborted;
+      });
+      // What a build allocates belongs to its index.
+      if (readiness === "ready") bytes += allocations.bytes - bytesBefore;
+      else if (!isDone && refusal !== undefined) {
+        isDone = slice(true);
+        origin.out.error(refusal);
+      }
+    } while (!isDone && readiness !== "awaitsMemory" && this.#clock.monotonicMs() < untilMs);
+    this.#count(origin, bytes, isDone);
+    this.#waiting.delete(origin);
     // Reads that take turns hold their memory at the same time, so above a share of the budget one finishes first.
-    if (isDone || this.#allocatedBytes < this.#state.limits.workingBytesMax / 4) this.#running.delete(origin);
-    if (!isDone) this.#running.set(origin, slice);
+    if (isDone || readiness !== "ready" || this.#allocatedBytes < this.#state.limits.workingBytesMax / 4)
+      this.#running.delete(origin);
+    if (!isDone) (readiness === "ready" ? this.#running : this.#waiting).set(origin, slice);
+    this.#report(origin, isDone);
+    return readiness;
+  }
+
+  #report(origin: Origin, isDone: boolean): void {
     if (isDone) this.#listener.onAnswered?.();
     if (origin.isGone) return;
     if (!isDone) {
@@ -124,6 +157,3 @@ export class LongReads {
     this.#held.release(origin);
   }
 }
-
-/** The pause after a query has found that it must wait for memory. */
-const memoryPollMs = 1;

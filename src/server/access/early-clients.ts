@@ -169,7 +169,10 @@ export class EarlyClients {
     return login.check;
   }
 
-  /** Holds or refuses a command while the member lacks users. Returns "" if it does not, or may execute it anyway. */
+  /**
+   * Holds or refuses a command while the member lacks users. Returns "" if it does not, or may execute it anyway. The setup
+   * of a connection also waits for the search indexes, because a client library would send commands next.
+   */
   awaitUsers(
     client: HeldClient,
     state: ClientState,
@@ -177,15 +180,14 @@ export class EarlyClients {
     args: Arguments,
   ): typeof HOLD | string {
     if (state.port.isPreauthenticated) return "";
-    if (!this.lacksUsers)
+    const { flags, group, route, whileSubscribed } = command;
+    const setsUpConnection =
+      (group === "connection" || route === "transaction" || whileSubscribed) && !flags.includes("admin");
+    if (!this.lacksUsers && !(setsUpConnection && this.#server.replica.availability.isIndexing))
       return this.#keepsWaiting(client, state, command) ? this.#holdIn(this.#awaitingUsers, client) : "";
     if (this.#precedesUsers(state, command, args)) return "";
-    const { flags, group, route, whileSubscribed } = command;
     if (this.#isLoading && !flags.includes("loading")) return this.error;
-    const setsUpConnection = group === "connection" || route === "transaction" || whileSubscribed;
-    return setsUpConnection && !flags.includes("admin")
-      ? this.hold(client)
-      : this.#holdIn(this.#awaitingUsers, client);
+    return setsUpConnection ? this.hold(client) : this.#holdIn(this.#awaitingUsers, client);
   }
 
   /** Holds a client's request until the member has users, without a timeout. */

@@ -1,5 +1,6 @@
 import { summaries } from "../../base/health.ts";
 import type { Stall } from "../../replica/contract.ts";
+import { indexing } from "../../replica/errors.ts";
 import type { ServerContext } from "../context.ts";
 import { topologyOf } from "./topology.ts";
 
@@ -39,6 +40,7 @@ export function unreadiness(server: ServerContext): string {
   const { availability, stall, isCatchingUp } = server.replica;
   const reason = availability.writeError;
   if (reason !== undefined) return reason;
+  if (availability.isIndexing) return indexing;
   if (stall !== undefined) return stallTexts[stall.cause].reason;
   if (topologyOf(server)?.leader === undefined) return noLeader;
   return isCatchingUp ? stallTexts.apply.reason : "";

@@ -72,7 +72,7 @@ export class Evictor {
   #growthTicks = 0;
   #isAfterGrowth = false;
   /** Whether a query has been waiting for eviction since the last step. */
-  #hasWaitingQuery = false;
+  #hasAwaitedBuild = false;
   #isStepScheduled = false;
   #isOpen = true;
 
@@ -205,15 +205,15 @@ export class Evictor {
 
   /**
    * Whether the build of a search index has to wait until keys are evicted, as writes do. A follower evicts for it only
-   * if a query waits, because the leader builds the same index.
+   * if clients wait, because the leader builds the same index.
    */
-  evictsForBuild(isForQuery: boolean): boolean {
+  evictsForBuild(isAwaited: boolean): boolean {
     const { availability, leads } = this.#replica;
     const canEvict = this.isOn && this.#queue.outcome === "applied" && availability.writeError === undefined;
     if (!canEvict || !availability.hasLeader || this.#overBytes() <= this.#windowBytes() || this.isFull)
       return false;
-    this.#hasWaitingQuery ||= isForQuery;
-    if (isForQuery || leads) this.#scheduleStep();
+    this.#hasAwaitedBuild ||= isAwaited;
+    if (isAwaited || leads) this.#scheduleStep();
     return true;
   }
 
@@ -368,8 +368,8 @@ export class Evictor {
     // excess.
     const isResponsible = leads || isAfterOwnWrite;
     const deficitBytes = this.#overBytes() - queue.evictingBytes - (isResponsible ? 0 : this.#windowBytes());
-    const shouldEvict = isResponsible || this.#held.size > 0 || this.#hasWaitingQuery;
-    this.#hasWaitingQuery = false;
+    const shouldEvict = isResponsible || this.#held.size > 0 || this.#hasAwaitedBuild;
+    this.#hasAwaitedBuild = false;
     if (shouldEvict && deficitBytes > 0 && queue.evictingBytes < this.#windowBytes() && !queue.isFull) {
       this.#trimHistory();
       // If all candidates are in flight, their replies schedule the next step.

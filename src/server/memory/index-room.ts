@@ -27,10 +27,10 @@ export class IndexRoom implements Room {
     return Math.min(freeBytesIn(memory.total), freeBytesIn(memory.of(0)));
   }
 
-  awaitsRelease(isForQuery: boolean): boolean {
+  awaitsRelease(isAwaited: boolean): boolean {
     const { memory, clock, replica } = this.#parts;
     const { total } = memory;
-    if (total.evictor.evictsForBuild(isForQuery) || memory.of(0)?.evictor.evictsForBuild(isForQuery))
+    if (total.evictor.evictsForBuild(isAwaited) || memory.of(0)?.evictor.evictsForBuild(isAwaited))
       return true;
     const { budget } = total;
     if (

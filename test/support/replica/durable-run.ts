@@ -33,6 +33,8 @@ export interface RunOptions extends Partial<DurableOptions> {
   /** The pool from which the engine allocates all its memory. */
   readonly pages?: PagePool;
   readonly logger?: Logger;
+  /** Called before the member loads its data. */
+  readonly beforeStart?: (run: DurableRun, nodeId: string) => void;
   /** The data directory, "/data" by default. */
   readonly directory?: string;
 }
@@ -69,6 +71,7 @@ export class DurableRun {
     const engine = new Engine(directory.identity.hashKey, options.pages);
     const durable = new DurableMember(engine, directory, clock, logger, { ...usualOptions, ...options });
     const run = new DurableRun(engine, durable, clock);
+    options.beforeStart?.(run, directory.identity.nodeId);
     await durable.start();
     return run;
   }

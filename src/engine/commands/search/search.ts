@@ -1,5 +1,4 @@
 import { limits } from "../../../base/limits.ts";
-import type { Arguments } from "../../../protocol/arguments.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import type { Context, Steps } from "../../../search/evaluation/context.ts";
 import { evaluate } from "../../../search/evaluation/evaluate.ts";
@@ -14,7 +13,6 @@ import { runJob } from "../../executor/long/runner.ts";
 import type { IndexDefinition } from "../../indexes/definition.ts";
 import { isIndexed } from "../../indexes/key-documents.ts";
 import type { SearchIndex } from "../../indexes/search-index.ts";
-import type { State } from "../../state/state.ts";
 import { introducedIn } from "../../version.ts";
 import { noSuchIndex, requireIndex } from "./handler.ts";
 import { runQuery } from "./query.ts";
@@ -27,9 +25,9 @@ export const searchCommands: EngineCommands = {
   "ft.info": { ...read, run: info },
 };
 
-function isLongRequest({ indexes }: State, args: Arguments): boolean {
-  const definition = indexes.find(args.text(1));
-  return definition !== undefined && indexes.statisticsOf(definition).progress < 1;
+/** A query may meet a build that an earlier command of its pipeline starts, and must not delay log entries then. */
+function isLongRequest(): boolean {
+  return true;
 }
 
 function search(x: Execution): void {
@@ -43,7 +41,7 @@ function* answer(context: Context, schema: Schema, request: Request, out: ReplyW
 
 /**
  * FT.INFO does not wait for a build, whose progress it reports. Applications number new keys from `num_docs`, so it counts
- * the keys that the build has not reached yet.
+ * the keys until the build is complete.
  */
 function info(x: Execution): void {
   const definition = requireIndex(x);
@@ -54,9 +52,11 @@ function info(x: Execution): void {
   inSlices(x, definition, (own, index) => {
     if (counted === undefined) {
       markSteps += limits.indexStepsPerSlice;
-      indexes.catchUp(index, markSteps);
-      if (index.marks.count > 0) return false;
-      counted = { documents: index.statistics.documents, cursor: index.isBuilt ? -1 : index.cursor };
+      // Starting the build of this index would keep the indexes that are created next from sharing its scan.
+      if (!index.isBuilt) indexes.maintain(limits.indexStepsPerSlice);
+      if (index.isBuilt && indexes.catchUp(index, markSteps) === "working" && index.isBuilt) return false;
+      const { documents, failures } = index.statistics;
+      counted = index.isBuilt ? { documents, cursor: -1 } : { documents: -failures, cursor: 0 };
     }
     const count = counted;
     const { keyspace } = own;
@@ -65,7 +65,7 @@ function info(x: Execution): void {
         if (isIndexed(keyspace, handle, index.schema)) count.documents++;
       });
     if (count.cursor >= 0) return false;
-    const statistics = { ...indexes.statisticsOf(definition), documents: count.documents };
+    const statistics = { ...indexes.statisticsOf(definition), documents: Math.max(0, count.documents) };
     writeInfo(own.out, definition.name, definition.schema, statistics);
     return true;
   });

@@ -80,7 +80,7 @@ function nodeFields({ server, state: client }: ClientContext, shards: readonly S
     ["version", version],
     ["engine_version", replica.store.version],
     ["role", roleOf(server)],
-    ["state", availability.growthError ?? "ok"],
+    ["state", availability.clientError ?? "ok"],
     ["term", state?.term ?? 0],
     ["leader", state === undefined ? "" : (state.leaderId ?? "")],
     ["commit", state?.commitIndex ?? 0],

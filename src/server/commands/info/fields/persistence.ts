@@ -10,7 +10,7 @@ import { type Field, wholeSeconds, zeros } from "./field.ts";
 export function persistenceFields(server: ServerContext): Field[] {
   const { replica } = server;
   const { persistence, availability } = replica;
-  const isLoading = !availability.hasData;
+  const isLoading = !availability.hasData || availability.isIndexing;
   const {
     count: saves = 0,
     startedMs = 0,
