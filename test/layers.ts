@@ -72,8 +72,9 @@ const impureNames: readonly string[] = [
   ..."process performance crypto fetch console require".split(" "),
   ..."setTimeout setInterval setImmediate queueMicrotask".split(" "),
 ];
-/** Methods that are random or depend on the locale. */
-const impureMembers = /\bMath\s*\.\s*random\b|\.\s*(?:localeCompare|toLocale\w+)\b/.source;
+/** Members that are random, or depend on the clock or the locale. */
+const impureMembers = /\bMath\s*\.\s*random\b|\bTemporal\s*\.\s*Now\b|\.\s*(?:localeCompare|toLocale\w+)\b/
+  .source;
 const impure = new RegExp(`(?<![\\w$.#])(?:${impureNames.join("|")})(?![\\w$])|${impureMembers}`, "g");
 
 /** The text of source files by their path from the repository root, with forward slashes. */

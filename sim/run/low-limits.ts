@@ -216,6 +216,12 @@ const margins: Limits<readonly number[]> = {
   searchReturnedMax: [8],
   searchResultsMax: [128],
   searchHeapBytesMax: [262_144],
+  aggregationArgumentsMax: [256],
+  aggregationSortKeysMax: [4],
+  aggregationRowStepsMax: [1_000_000],
+  cursorsMax: [64],
+  cursorBytesMax: [1_048_576],
+  cursorIdleMsMax: [2_000],
   // Messages between members
   peerRelayBytesMax: [1_048_576],
   heldMessageBytesMax: [65_536],

@@ -202,6 +202,8 @@ export const introducedIn = {
   databasePermissions: 13,
   /** A log entry can limit what its scripts and copies add to each database. */
   databaseLimits: 13,
+  /** FT.AGGREGATE and FT.CURSOR. */
+  aggregations: 13,
 } as const;
 
 /** The highest engine version that this release supports. */

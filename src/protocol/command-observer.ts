@@ -13,6 +13,23 @@ export interface Requirement {
   readonly what: string;
 }
 
+/** The part of a result that a client has not read yet. */
+export interface Cursor {
+  /** Its estimated memory. */
+  readonly bytes: number;
+  /** The time after which it is deleted. */
+  readonly idleMs: number;
+}
+
+/** The cursors of one user at one member. */
+export interface UserCursors {
+  /** Stores a cursor under a new ID, and returns that. Throws KvorumError if the member has no room for it. */
+  add(cursor: Cursor): number;
+  find(id: number): Cursor | undefined;
+  /** Returns false if the cursor does not exist. */
+  delete(id: number): boolean;
+}
+
 /**
  * Receives the engine's events for the commands of one caller. The engine finds it in `ReplyWriter.observer`. Only
  * the member that replies has the caller's observer, so it must not affect replicated state.
@@ -43,6 +60,11 @@ export class CommandObserver {
    */
   refusalOfRead(_command: Command, _args: Arguments): string {
     return "";
+  }
+
+  /** Returns the cursors of the caller's user, if it has one. */
+  cursors(): UserCursors | undefined {
+    return undefined;
   }
 
   /** A script has executed a command. `error` is the command's reply if it failed. */

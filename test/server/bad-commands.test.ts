@@ -51,10 +51,11 @@ refused("an unknown command is answered in Redis' words", [
 
 const lacks = (feature: string): string =>
   `(kvorum does not include ${feature}: send this command to a Redis server)`;
-const searchCommands = "(kvorum's search has only FT.CREATE, FT.SEARCH, FT.INFO, FT._LIST and FT.DROPINDEX)";
+const searchCommands =
+  "(kvorum's search has only FT.CREATE, FT.SEARCH, FT.AGGREGATE, FT.CURSOR, FT.INFO, FT._LIST and FT.DROPINDEX)";
 
 refused("the error for a command of a missing feature names the feature", [
-  [["FT.AGGREGATE", "idx", "*"], unknown("FT.AGGREGATE", "'idx' '*' ") + searchCommands],
+  [["FT.HYBRID", "idx", "*"], unknown("FT.HYBRID", "'idx' '*' ") + searchCommands],
   [["ft._aliaslist"], `${unknown("ft._aliaslist", "")} ${searchCommands}`],
   [["ts.add", "k"], unknown("ts.add", "'k' ") + lacks("time series")],
   [["CF.ADD", "k"], unknown("CF.ADD", "'k' ") + lacks("cuckoo filters")],

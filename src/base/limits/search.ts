@@ -84,4 +84,19 @@ export const searchLimits = {
   searchStepsPerSlice: 500_000,
   /** Maximum heap for the results and expanded terms of one query, unless the members have less. It allows the largest LIMIT. */
   searchHeapBytesMax: 536_870_912, // 512 MiB
+
+  // Aggregations
+
+  /** Maximum number of arguments of FT.AGGREGATE. It allows LOAD of every field of the largest index with AS, and as many again. */
+  aggregationArgumentsMax: 8_192,
+  /** Maximum number of properties in one SORTBY. Redis allows 8. */
+  aggregationSortKeysMax: 32,
+  /** Maximum steps for one row, during which no other command executes. It allows string functions on the largest document. */
+  aggregationRowStepsMax: 50_000_000,
+  /** Maximum number of cursors of a member. Redis allows 128 for each index. */
+  cursorsMax: 4_096,
+  /** Maximum heap for the cursors of a member, unless it has little memory. It allows a million rows with a few properties. */
+  cursorBytesMax: 536_870_912, // 512 MiB
+  /** The default and maximum of MAXIDLE, as in Redis. */
+  cursorIdleMsMax: 300_000,
 } as const;

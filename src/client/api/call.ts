@@ -1,3 +1,4 @@
+import type { Command as Definition } from "../../protocol/commands/definition.ts";
 import { mayBeNumbered } from "../../protocol/commands/families/session.ts";
 import type { Reply } from "../../protocol/reply.ts";
 import type { BulkForm } from "../../protocol/reply-decoder.ts";
@@ -50,14 +51,22 @@ export function isAboutKeys(words: readonly RequestArgument[]): boolean {
 
 /** Whether a command only reads keys, so that it is safe to retry. */
 export function isRead(words: readonly RequestArgument[]): boolean {
-  return isAboutKeys(words) && kindOf(words) === "read";
+  return isAboutKeys(words) && definitionOf(words)?.route === "read";
 }
 
 /** Classifies a command. An unknown command may write, so it is never retried after an unknown outcome. */
 function kindOf(words: readonly RequestArgument[]): OperationKind {
   const row = definitionOf(words);
-  if (row?.route === "read") return "read";
+  if (row?.route === "read") return usesCursor(row, words) ? "harmless" : "read";
   return row?.route === "write" && mayBeNumbered(row) ? "write" : "plain";
+}
+
+/** Whether a read opens or continues a cursor. Only one member has that, so all such reads go to the leader. */
+function usesCursor({ name, reaches }: Definition, words: readonly RequestArgument[]): boolean {
+  return (
+    reaches === "readsCursor" ||
+    (name === "ft.aggregate" && words.some((word) => lower(word) === "withcursor"))
+  );
 }
 
 /** Redis commands that change connection state. kvorum lacks them, so they are not in the command table. */

@@ -56,6 +56,7 @@ import { listSearchCommands } from "./list/search.ts";
 import { functionCommands } from "./scripting/functions.ts";
 import { scriptUserCommands } from "./scripting/script-user.ts";
 import { scriptCommands } from "./scripting/scripts.ts";
+import { cursorCommands } from "./search/cursor.ts";
 import { indexDefinitionCommands } from "./search/definitions.ts";
 import { searchCommands } from "./search/search.ts";
 import { setAlgebraCommands } from "./set/algebra.ts";
@@ -155,6 +156,7 @@ const engineCommands: EngineCommands = {
   ...streamInfoCommands,
   ...jsonCommands,
   ...searchCommands,
+  ...cursorCommands,
   ...bloomAddCommands,
   ...bloomReadCommands,
   ...bloomChunkCommands,

@@ -228,6 +228,7 @@ export interface Resolution {
  *     …Lease           the keys attached to the lease in argument 2
  *     …LockQueue       the keys prefixed by the lock name in argument 2;
  *                      joinsLockQueue also covers the keys of the lease in argument 3
+ *     readsCursor      the keys with the prefixes of the search index in argument 2
  *     …Index           the keys with the prefixes of the search index in argument 1
  */
 export type KeyReach =
@@ -241,6 +242,7 @@ export type KeyReach =
   | "readsLockQueue"
   | "writesLockQueue"
   | "joinsLockQueue"
+  | "readsCursor"
   | "createsIndex"
   | "readsIndex"
   | "dropsIndex";

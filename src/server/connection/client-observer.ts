@@ -4,7 +4,12 @@ import { forEachNested } from "../../engine/executor/nested-commands.ts";
 import { encodeArguments } from "../../engine/executor/transaction.ts";
 import { defaultUser } from "../../engine/state/users/users.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
-import { CommandObserver, type Requirement, type Slice } from "../../protocol/command-observer.ts";
+import {
+  CommandObserver,
+  type Requirement,
+  type Slice,
+  type UserCursors,
+} from "../../protocol/command-observer.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { execCommand } from "../../protocol/commands/table.ts";
 import { Invalidation } from "../../pubsub/invalidation.ts";
@@ -239,6 +244,10 @@ export class ClientObserver extends CommandObserver {
     const { access, replica } = this.#server;
     // Only database 0 has indexes.
     return access.refusalOf(this.#connection, command, args, 0, replica.store.indexes);
+  }
+
+  override cursors(): UserCursors {
+    return this.#server.cursors.of(this.#connection.state.user);
   }
 
   override onScriptRejection(command: Command | undefined, error: string): void {

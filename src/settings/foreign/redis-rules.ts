@@ -46,9 +46,7 @@ export const redisRules: Rules = [
     (value) => {
       if (/(?:rejson|libjson)\.(?:so|dylib)\b/.test(value)) return unneeded("the JSON commands are built in");
       if (/(?:redisearch|libsearch)\.(?:so|dylib)\b/.test(value))
-        return unapplied(
-          "the main search commands are built in, but others such as FT.AGGREGATE are unknown",
-        );
+        return unapplied("the main search commands are built in, but others such as FT.HYBRID are unknown");
       if (/redisbloom\.(?:so|dylib)\b/.test(value))
         return unapplied("Bloom filters are built in, but the other probabilistic types are unknown");
       return unapplied("kvorum cannot load modules, so the commands of this one are unknown to it");

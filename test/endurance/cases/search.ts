@@ -73,8 +73,35 @@ const documents: Case = {
   },
 };
 
+/** Fills a member with cursors that nobody reads. Each short-lived client reads one to its end. */
+function cursors(name: string, limits: NonNullable<Case["limits"]>): Case {
+  const open: Command = ["FT.AGGREGATE", "shared", "*", "LOAD", "*", "WITHCURSOR", "COUNT", 1];
+  const documents = times(2, (i) => write("shared", `cursor${i}`, 100));
+  return {
+    name,
+    limits,
+    stay: staySearching,
+    async fill(clients) {
+      const replies = await untilRefused(await clients.redis(...documents), /^-TOO_LARGE/, () => open);
+      const ids = replies.map((reply) => (reply as [unknown, number])[1]);
+      return {
+        amount: ids.length,
+        release: (operator) => operator.redis(...ids.map((id) => ["FT.CURSOR", "DEL", "shared", id])),
+      };
+    },
+    async visit(clients) {
+      const client = await clients.redis(...documents);
+      const [, id] = (await client.call(...open)) as [unknown, number];
+      await succeed(client, [["FT.CURSOR", "READ", "shared", id]]);
+      return 1;
+    },
+  };
+}
+
 export const searchCases: Case[] = [
   definitions("search indexes", { searchIndexesMax: 1_000 }),
   definitions("search definitions", { searchDefinitionsHeapBytesMax: 2_000_000 }),
   documents,
+  cursors("search cursors", { cursorsMax: 1_000 }),
+  cursors("rows of search cursors", { cursorBytesMax: 2_000_000 }),
 ];

@@ -21,17 +21,17 @@ export function orReject<Result>(x: Execution, run: () => Result): Result | unde
   }
 }
 
-/** Returns the index that argument 1 names. Only database 0 has indexes. */
-export function findIndex({ state, args, db }: Execution): IndexDefinition | undefined {
-  return db === 0 ? state.indexes.find(args.text(1)) : undefined;
+/** Returns the index that an argument names. Only database 0 has indexes. */
+export function findIndex({ state, args, db }: Execution, at: number = 1): IndexDefinition | undefined {
+  return db === 0 ? state.indexes.find(args.text(at)) : undefined;
 }
 
 /** Like `findIndex`, for a read. Replies with an error if there is none, or if the client may not read all of its keys. */
-export function requireIndex(x: Execution): IndexDefinition | undefined {
+export function requireIndex(x: Execution, at: number = 1): IndexDefinition | undefined {
   const { command, args, out } = x;
-  const definition = findIndex(x);
+  const definition = findIndex(x, at);
   const error =
-    definition === undefined ? noSuchIndex(args.text(1)) : out.observer?.refusalOfRead(command, args);
+    definition === undefined ? noSuchIndex(args.text(at)) : out.observer?.refusalOfRead(command, args);
   if (!error) return definition;
   out.error(error);
   return undefined;

@@ -14,6 +14,7 @@ import type { IndexDefinition } from "../../indexes/definition.ts";
 import { isIndexed } from "../../indexes/key-documents.ts";
 import type { SearchIndex } from "../../indexes/search-index.ts";
 import { introducedIn } from "../../version.ts";
+import { runAggregation } from "./aggregate.ts";
 import { noSuchIndex, requireIndex } from "./handler.ts";
 import { runQuery } from "./query.ts";
 
@@ -21,6 +22,7 @@ const read = { since: introducedIn.searchIndexes, allocates: "none", event: "non
 
 /** The commands that read the content of an index. It is not replicated, so no transaction or script may contain them. */
 export const searchCommands: EngineCommands = {
+  "ft.aggregate": { ...read, since: introducedIn.aggregations, run: runAggregation },
   "ft.search": { ...read, run: search },
   "ft.info": { ...read, run: info },
 };

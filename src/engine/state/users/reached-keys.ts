@@ -40,6 +40,7 @@ const checks: Readonly<Record<KeyReach, (command: Command) => Check | undefined>
   readsLockQueue: () => keysOfQueue(READ),
   writesLockQueue: () => keysOfQueue(WRITE),
   joinsLockQueue: () => joinQueue,
+  readsCursor: () => keysOfIndex(READ, 2),
   createsIndex: () => newIndex,
   readsIndex: () => keysOfIndex(READ),
   dropsIndex: () => keysOfIndex(WRITE),
@@ -84,12 +85,12 @@ function keysOfQueue(requiredAccess: number): Check {
       : 2;
 }
 
-function keysOfIndex(requiredAccess: number): Check {
+function keysOfIndex(requiredAccess: number, at: number = 1): Check {
   return (args, patterns, _, indexes) => {
-    const index = args.count > 1 ? indexes?.find(args.text(1)) : undefined;
+    const index = args.count > at ? indexes?.find(args.text(at)) : undefined;
     return index === undefined || allowsPrefixes(index.schema.prefixes, patterns, requiredAccess)
       ? undefined
-      : 1;
+      : at;
   };
 }
 

@@ -1,5 +1,5 @@
 import type { CommandDefinition } from "../definition.ts";
-import { family } from "../family.ts";
+import { container, family, help } from "../family.ts";
 
 const common = {
   // The first release of Redis with search built in.
@@ -36,6 +36,43 @@ export const searchDefinitions: readonly CommandDefinition[] = family("search", 
     complexity: "O(N) where N is the number of documents that match the most selective condition",
     syntax:
       "index query [NOCONTENT] [VERBATIM] [WITHSCORES] [WITHSORTKEYS] [FILTER field min max] [GEOFILTER field longitude latitude radius unit] [RETURN count identifier [identifier ...]] [SORTBY field [ASC | DESC]] [LIMIT offset count] [SCORER scorer] [PARAMS count name value [name value ...]] [DIALECT dialect]",
+  },
+  {
+    ...readsContent,
+    name: "ft.aggregate",
+    arity: -3,
+    summary: "Groups, transforms and sorts the documents of a search index that match a query",
+    complexity: "O(N) where N is the number of matches, plus O(M*log(M)) for M rows in the reply",
+    syntax:
+      "index query [VERBATIM] [ADDSCORES] [LOAD count identifier [identifier ...]] [GROUPBY count [property [property ...]]] [REDUCE function count [argument [argument ...]]] [APPLY expression [AS name]] [FILTER expression] [SORTBY count property [property ...] [MAX count]] [LIMIT offset count] [WITHCURSOR [COUNT count] [MAXIDLE milliseconds]] [SCORER scorer] [PARAMS count name value [name value ...]] [DIALECT dialect]",
+  },
+  {
+    ...common,
+    ...container,
+    name: "ft.cursor",
+    queuedSince: 13,
+    summary: "Reads or deletes a cursor of FT.AGGREGATE",
+    subcommands: [
+      {
+        ...readsContent,
+        name: "read",
+        arity: -4,
+        reaches: "readsCursor",
+        summary: "Returns the next rows of a cursor, and the ID for the next read",
+        complexity: "O(N) where N is the number of rows in the reply",
+        syntax: "index cursor [COUNT count]",
+      },
+      {
+        ...readsContent,
+        name: "del",
+        arity: 4,
+        reaches: "readsCursor",
+        summary: "Deletes a cursor",
+        complexity: "O(1)",
+        syntax: "index cursor",
+      },
+      help("FT.CURSOR"),
+    ],
   },
   {
     ...readsContent,
