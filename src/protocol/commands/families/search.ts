@@ -71,7 +71,7 @@ export const searchDefinitions: readonly CommandDefinition[] = family("search", 
         complexity: "O(1)",
         syntax: "index cursor",
       },
-      help("FT.CURSOR"),
+      help("FT.CURSOR", { queuedSince: 13 }),
     ],
   },
   {
