@@ -33,6 +33,15 @@ export const search: readonly Mutant[] = [
     wrong: 'return "ready";',
   },
   {
+    name: "query-sees-later-write",
+    bug: "A query that runs in slices sees a document as a write between its slices has left it.",
+    rule,
+    foundBy: ["simulator"],
+    file: "engine/commands/search/query.js",
+    right: "reader.pin(heapBytesMaxOf(x) * keptShare);",
+    wrong: "",
+  },
+  {
     name: "ties-in-local-order",
     bug: "Ties are ordered by local document IDs, so pages from different members can overlap.",
     rule,

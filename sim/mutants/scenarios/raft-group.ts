@@ -268,6 +268,10 @@ export const raftGroup: Readonly<Record<string, RunOptions>> = {
     { seconds: 6, faults: ["partition"] },
     { knobs: longFaults, raft: slowElections, workload: { usesLeases: true } },
   ),
+  "queries-in-slices": scenario(
+    { seconds: 20, clients: 0 },
+    { raft: slowElections, features: ["search"], limits: { searchStepsPerSlice: 1, readMsPerTurn: 0 } },
+  ),
   readers: scenario(
     { seconds: 4, voters: 4, faults: ["transfer", "slow link"] },
     { knobs: lossyNetwork, raft: slowElections, workload: readers },
