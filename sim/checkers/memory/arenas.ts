@@ -72,15 +72,7 @@ function recountNodes(nodes: Nodes, roots: readonly Root[]): KeyspaceRecount {
   const pending = [...roots];
   for (let at = 0; at < garbage.length; at += 3)
     pending.push([garbage[at]!, garbage[at + 1]!, garbage[at + 2]!]);
-  const reached: number[] = [];
-  for (const [handle, height, prefixBytes] of pending) {
-    if (handle === 0) continue;
-    reached.push(handle);
-    if (height === 0) continue;
-    nodes.open(parent, handle, innerShapes[prefixBytes as Shape["prefixBytes"]]);
-    for (; parent.slot < parent.count; parent.forward())
-      pending.push([parent.child, height - 1, prefixBytes]);
-  }
+  const reached = nodesBelow(nodes, pending);
   const retained = [
     ...privateField<number[]>(nodes, "#heldBySnapshot"),
     ...privateField<number[]>(privateField(nodes, "#held"), "#waiting"),
@@ -93,6 +85,21 @@ function recountNodes(nodes: Nodes, roots: readonly Root[]): KeyspaceRecount {
   );
   const loose = sum(retained, (handle) => arena.capacityOf(handle)) + unusedBytes;
   return { ...recountArena(arena, [...reached, ...retained]), loose };
+}
+
+/** Returns the handles of all nodes of some trees. */
+export function nodesBelow(nodes: Nodes, roots: readonly Root[]): number[] {
+  const pending = [...roots];
+  const reached: number[] = [];
+  for (const [handle, height, prefixBytes] of pending) {
+    if (handle === 0) continue;
+    reached.push(handle);
+    if (height === 0) continue;
+    nodes.open(parent, handle, innerShapes[prefixBytes as Shape["prefixBytes"]]);
+    for (; parent.slot < parent.count; parent.forward())
+      pending.push([parent.child, height - 1, prefixBytes]);
+  }
+  return reached;
 }
 
 export function recountArena(arena: Arena, handles: readonly number[]): Recount {

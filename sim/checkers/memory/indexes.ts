@@ -1,57 +1,58 @@
 import type { Content } from "../../../src/engine/indexes/content.ts";
+import type { IndexMemory } from "../../../src/engine/indexes/index-memory.ts";
 import type { Indexes } from "../../../src/engine/indexes/indexes.ts";
 import type { NamedRecords } from "../../../src/engine/indexes/named-records.ts";
 import type { SearchIndex } from "../../../src/engine/indexes/search-index.ts";
 import { heapBytesOf } from "../../../src/engine/state/indexes/definitions.ts";
-import { wasteBytesMin } from "../../../src/engine/storage/memory/waste.ts";
+import type { Tree } from "../../../src/engine/storage/trees/tree.ts";
 import { privateField } from "../census.ts";
-import { bytesOfIndex, type Recount, recountArena, recountSideTree, sum } from "./arenas.ts";
+import { bytesOfIndex, nodesBelow, type Recount, recountArena, sum } from "./arenas.ts";
 
-/** The estimates of the engine for objects on the heap, and for the unused share of a small page. */
-const overhead = { indexBytes: 10_000, pageBytes: 500, pageShare: 1 / 4 };
-/** The gaps that defragmentation leaves in one index. Only that much of such gaps is exempt from maxmemory. */
-const keptGapBytesMax = 3 * wasteBytesMin;
+/** The estimates of the engine for the objects on the heap, a name's share of the hash table, and the unused share of a small page. */
+const overhead = { indexBytes: 2_500, nameBytes: 10, pageBytes: 500, pageShare: 1 / 4 };
 
-/** Recounts the search indexes from their definitions, records and pages. `used` is 0, since no snapshot has their content. */
+/** Recounts the search indexes from their definitions, records and trees. `used` is 0, since no snapshot has their content. */
 export function recountIndexes(indexes: Indexes): Recount {
-  const contents = [...privateField<Map<string, { index: SearchIndex }>>(indexes, "#contents").values()];
-  const recounts = contents.map(({ index }) => recountIndex(index));
-  const smallHandles = contents.flatMap(({ index }) => [...smallPagesOf(index).values()]);
-  const freeSmallBytes = recountArena(privateField(indexes, "#smallPages"), smallHandles).gaps;
-  const keptBytes = sum(recounts, ({ gaps }) => Math.min(gaps, keptGapBytesMax));
-  const releasableBytes = sum(recounts, ({ gaps }) => gaps) - keptBytes;
-  return {
-    resident: sum(indexes.all, heapBytesOf) + sum(recounts, ({ resident }) => resident) + freeSmallBytes,
-    used: 0,
-    gaps: releasableBytes + Math.min(keptBytes + freeSmallBytes, keptGapBytesMax),
-  };
-}
-
-function recountIndex(index: SearchIndex): Omit<Recount, "used"> {
-  const { documents, terms, ordered } = privateField<Content>(index, "#content");
-  const parts = [recountRecords(documents.records), recountRecords(terms.records), recountSideTree(ordered)];
-  const pageBytes = sum(
-    smallPagesOf(index).keys(),
+  const memory = privateField<IndexMemory>(indexes, "#memory");
+  const all = [...privateField<Map<string, { index: SearchIndex }>>(indexes, "#contents").values()];
+  const contents = all.map(({ index }) => privateField<Content>(index, "#content"));
+  const live = new Set(contents.flatMap(({ documents, terms }) => [documents.records, terms.records]));
+  const owners = memory.recordOwners.items.filter((owner) => owner !== undefined) as NamedRecords[];
+  const dropped = owners.filter((owner) => !live.has(owner));
+  const roots = contents.map(({ ordered }) => {
+    const { root, height } = privateField<Tree>(ordered, "#tree");
+    return [root, height, 4] as const;
+  });
+  const records = recountArena(memory.records, [...live].flatMap(handlesOf));
+  const pages = privateField<object>(memory, "#pages");
+  const smallPages = privateField<ReadonlyMap<Buffer, number>>(pages, "#handles");
+  const pageOverhead = sum(
+    smallPages.keys(),
     ({ length }) => overhead.pageBytes + length * overhead.pageShare,
   );
-  const markBytes = privateField<Buffer>(index.marks, "#bytes").length;
+  const freeSmallBytes = recountArena(privateField(pages, "#small"), [...smallPages.values()]).gaps;
+  const nodes = recountArena(privateField(memory.nodes, "#arena"), nodesBelow(memory.nodes, roots));
+  const ownBytes = sum(
+    all,
+    ({ index }) => overhead.indexBytes + privateField<Buffer>(index.marks, "#bytes").length,
+  );
+  const sharedBytes =
+    records.resident + nodes.resident + pageOverhead + freeSmallBytes + bytesOfIndex(memory.names);
   return {
-    resident: overhead.indexBytes + sum(parts, ({ resident }) => resident) + pageBytes + markBytes,
-    gaps: sum(parts, ({ gaps }) => gaps),
+    resident: sum(indexes.all, heapBytesOf) + ownBytes + sum(owners, idBytesOf) + sharedBytes,
+    used: 0,
+    gaps:
+      records.gaps +
+      nodes.gaps +
+      freeSmallBytes +
+      sum(dropped, (owner) => idBytesOf(owner) + owner.size * overhead.nameBytes),
   };
 }
 
-/** Returns the handle of each small page of an index. */
-function smallPagesOf(index: SearchIndex): ReadonlyMap<Buffer, number> {
-  return privateField(privateField(index, "#pages"), "#handles");
+function handlesOf(records: NamedRecords): number[] {
+  return [...privateField<Int32Array>(records, "#handles")].filter((handle) => handle !== 0);
 }
 
-function recountRecords(records: NamedRecords): Recount {
-  const handles = privateField<Int32Array>(records, "#handles");
-  const slots = recountArena(
-    privateField(records, "#arena"),
-    [...handles].filter((handle) => handle !== 0),
-  );
-  const idBytes = handles.byteLength + privateField<Int32Array>(records, "#freeIds").byteLength;
-  return { ...slots, resident: slots.resident + idBytes + bytesOfIndex(privateField(records, "#index")) };
+function idBytesOf(records: NamedRecords): number {
+  return sum(["#handles", "#freeIds"], (name) => privateField<Int32Array>(records, name).byteLength);
 }

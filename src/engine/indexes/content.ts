@@ -17,7 +17,7 @@ import {
   type Version,
 } from "./documents.ts";
 import { EntryList } from "./entry-list.ts";
-import type { Memory } from "./named-records.ts";
+import type { Memory } from "./index-memory.ts";
 import { OrderedEntries } from "./ordered-entries.ts";
 import { Terms } from "./terms.ts";
 import type { Views } from "./views.ts";
@@ -44,14 +44,8 @@ export class Content {
     this.#fields = fields;
   }
 
-  get residentBytes(): number {
-    return (
-      this.documents.records.residentBytes + this.terms.records.residentBytes + this.ordered.residentBytes
-    );
-  }
-
-  get gapBytes(): number {
-    return this.documents.records.gapBytes + this.terms.records.gapBytes + this.ordered.gapBytes;
+  get usedBytes(): number {
+    return this.documents.records.usedBytes + this.terms.records.usedBytes + this.ordered.usedBytes;
   }
 
   /**
@@ -81,18 +75,17 @@ export class Content {
     if (!this.#retire(id)) this.#erase(id);
   }
 
-  /** Does one step that releases memory. Returns false if there is no such work. */
+  /** Erases some retired documents. Returns false if there are none. */
   compact(): boolean {
-    if (this.#collect(limits.indexStepsPerSlice)) return true;
-    return this.documents.records.compact() || this.terms.records.compact() || this.ordered.compact();
+    return this.#collect(limits.indexStepsPerSlice);
   }
 
-  clear(): void {
+  drop(): void {
     this.views?.closeAll();
     this.views = undefined;
-    this.documents.records.clear();
-    this.terms.records.clear();
-    this.ordered.clear();
+    this.documents.records.drop();
+    this.terms.records.drop();
+    this.ordered.drop();
   }
 
   #retire(id: number): boolean {

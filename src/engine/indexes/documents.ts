@@ -1,7 +1,8 @@
 import { compareRanges } from "../../base/words.ts";
 import type { Weights } from "../../search/evaluation/reader.ts";
 import { Span } from "../storage/trees/item.ts";
-import { type Memory, NamedRecords, wordsFor } from "./named-records.ts";
+import type { Memory } from "./index-memory.ts";
+import { NamedRecords, wordsFor } from "./named-records.ts";
 
 /** The state of a key from which a document was indexed. */
 export interface Version {

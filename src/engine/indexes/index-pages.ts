@@ -32,27 +32,28 @@ class BorrowedPages extends PagePool {
   }
 }
 
-/** Returns the arena whose slots are the small pages of all indexes. */
-export function newSmallPages(pages: PagePool): Arena {
-  return new Arena(new BorrowedPages(pages));
-}
-
 /**
- * The pages of one index. The first ones of each size class are small, and double in size. Whole pages would reserve
- * hundreds of MiB for an index with a few documents.
+ * The pages of all indexes. The first ones of each size class are small, and double in size. Whole pages would reserve
+ * hundreds of MiB for a few documents.
  */
 export class IndexPages extends BorrowedPages {
   /** An estimate of what the arenas do not count: the unused ends of small pages, and their objects. */
   overheadBytes = 0;
+  /** The arena whose slots are the small pages. */
   readonly #small: Arena;
   /** The handle of each small page in `#small`. */
   readonly #handles = new Map<Buffer, number>();
   /** The total size of the pages in use, by size class. */
   readonly #heldBytes = new Map<number, number>();
 
-  constructor(lender: PagePool, small: Arena) {
+  constructor(lender: PagePool) {
     super(lender);
-    this.#small = small;
+    this.#small = new Arena(new BorrowedPages(lender));
+  }
+
+  /** The memory of the small pages that were given back. */
+  get gapBytes(): number {
+    return this.#small.residentBytes - this.#small.usedBytes;
   }
 
   override take(sizeClass: number = 0): Page {
@@ -65,7 +66,9 @@ export class IndexPages extends BorrowedPages {
 
   override give(page: Page, sizeClass: number = 0): void {
     const { bytes } = page;
-    this.#heldBytes.set(sizeClass, this.#heldBytes.get(sizeClass)! - bytes.length);
+    const heldBytes = this.#heldBytes.get(sizeClass)! - bytes.length;
+    if (heldBytes > 0) this.#heldBytes.set(sizeClass, heldBytes);
+    else this.#heldBytes.delete(sizeClass);
     if (bytes.length === pageBytes) {
       super.give(page);
       return;

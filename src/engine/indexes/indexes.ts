@@ -2,20 +2,19 @@ import { assert } from "../../base/assert.ts";
 import { limits } from "../../base/limits.ts";
 import type { IndexStatistics } from "../../search/replies/info.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
-import type { Arena } from "../storage/memory/arena.ts";
+import type { Shared } from "../storage/keys/shared.ts";
 import { readKeyOf } from "../storage/memory/record-key.ts";
 import { Span } from "../storage/trees/item.ts";
 import { Build } from "./build.ts";
 import type { ContentReader } from "./content-reader.ts";
 import type { DefinitionSource, IndexDefinition } from "./definition.ts";
 import { IndexBytes } from "./index-bytes.ts";
-import { IndexPages, newSmallPages } from "./index-pages.ts";
-import type { Memory } from "./named-records.ts";
+import { IndexMemory } from "./index-memory.ts";
 import { PrefixTable } from "./prefix-table.ts";
 import { SearchIndex } from "./search-index.ts";
 
 /** The part of the state that indexes use. */
-interface Host extends Omit<Memory, "hashKey"> {
+interface Host extends Pick<Shared, "pages" | "segments" | "context"> {
   readonly indexDefinitions: DefinitionSource;
   readonly keyspaces: readonly Keyspace[];
   readonly isInTransaction: boolean;
@@ -49,7 +48,7 @@ export class Indexes {
   room: Room = { freeBytes: () => Number.POSITIVE_INFINITY, awaitsRelease: () => false };
   readonly #host: Host;
   readonly #definitions: DefinitionSource;
-  readonly #smallPages: Arena;
+  readonly #memory: IndexMemory;
   readonly #contents = new Map<string, { readonly revision: number; readonly index: SearchIndex }>();
   readonly #prefixes = new PrefixTable<SearchIndex>();
   readonly #bytes = new IndexBytes();
@@ -63,12 +62,12 @@ export class Indexes {
   #credit = 0;
   /** The size of the keys at the last background work. */
   #keyBytes = 0;
-  /** `#usedBytes` when the store went over its limit; Infinity while it is below. */
+  /** `#bytes.resident` when the store went over its limit; Infinity while it is below. */
   #bytesAtLimit = Number.POSITIVE_INFINITY;
 
   constructor(host: Host) {
     this.#host = host;
-    this.#smallPages = newSmallPages(host.pages);
+    this.#memory = new IndexMemory(host);
     this.#definitions = host.indexDefinitions;
   }
 
@@ -81,11 +80,11 @@ export class Indexes {
   }
 
   get residentBytes(): number {
-    return this.#definitions.heapBytes + this.#bytes.resident + this.#freeSmallBytes;
+    return this.#definitions.heapBytes + this.#bytes.resident + this.#memory.unownedBytes;
   }
 
   get gapBytes(): number {
-    return this.#bytes.gapsWith(this.#freeSmallBytes);
+    return this.#memory.gapBytes;
   }
 
   /** Whether there are writes whose effect on the indexes is not in `residentBytes` yet. */
@@ -159,7 +158,7 @@ export class Indexes {
   /** Closes a pinned reader of an index, and schedules the removal of what was kept for it. */
   release(index: SearchIndex, reader: ContentReader): void {
     reader.close();
-    if (index.hasGarbage) this.#bytes.fragmented.add(index);
+    if (index.hasGarbage) this.#bytes.withGarbage.add(index);
   }
 
   /** Processes the marks of an index for about `markSteps`, and continues its build for one slice. Also excludes what has expired. */
@@ -257,14 +256,6 @@ export class Indexes {
     assert(!this.#host.isInTransaction, "no uncommitted write is indexed, because a rollback marks nothing");
   }
 
-  get #freeSmallBytes(): number {
-    return this.#smallPages.residentBytes - this.#smallPages.usedBytes;
-  }
-
-  get #usedBytes(): number {
-    return this.#bytes.resident - this.#bytes.gapsWith(0);
-  }
-
   /** Calls `change`, and updates what is known about the index that it changes. */
   #change<Result>(index: SearchIndex, change: () => Result): Result {
     this.#bytes.count(index, -1);
@@ -346,14 +337,14 @@ export class Indexes {
       this.#bytesAtLimit = Number.POSITIVE_INFINITY;
       return true;
     }
-    const bytes = this.#usedBytes;
+    const bytes = this.#bytes.resident;
     this.#bytesAtLimit = Math.min(this.#bytesAtLimit, bytes);
     return bytes - this.#bytesAtLimit <= excessBytes;
   }
 
   #defragment(): boolean {
-    for (const index of this.#bytes.fragmented) if (this.#change(index, () => index.compact())) return true;
-    return false;
+    for (const index of this.#bytes.withGarbage) if (this.#change(index, () => index.compact())) return true;
+    return this.#memory.compact();
   }
 
   /** Creates and discards contents to match the definitions and the keyspace of database 0. Returns whether either had changed. */
@@ -379,9 +370,7 @@ export class Indexes {
   }
 
   #create({ name, revision, schema }: IndexDefinition, keyspace: Keyspace): void {
-    const { segments, context } = this.#host;
-    const pages = new IndexPages(this.#host.pages, this.#smallPages);
-    const index = new SearchIndex(schema, keyspace, { pages, segments, context, hashKey: keyspace.hashKey });
+    const index = new SearchIndex(schema, keyspace, this.#memory);
     this.#contents.set(name, { revision, index });
     this.#bytes.count(index, 1);
     this.#join(index, revision);
@@ -393,10 +382,11 @@ export class Indexes {
     if (index === undefined) return;
     this.#contents.delete(name);
     this.#bytes.count(index, -1);
-    for (const indexes of [this.#marked, this.#bytes.fragmented]) indexes.delete(index);
+    for (const indexes of [this.#marked, this.#bytes.withGarbage]) indexes.delete(index);
     if (index.build?.indexes.delete(index) && index.build.indexes.size === 0) this.#end(index.build);
     for (const prefix of index.schema.prefixes) this.#prefixes.remove(prefix, index);
     index.close();
+    if (this.#contents.size === 0) this.#memory.clear();
   }
 }
 

@@ -48,4 +48,5 @@ export class KeyQueue {
 }
 
 const noBytes = Buffer.alloc(0);
-const retainedBytesMax = 32_768;
+/** An empty queue keeps only a small buffer, because there may be thousands of indexes. */
+const retainedBytesMax = 1_024;

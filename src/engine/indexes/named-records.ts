@@ -1,62 +1,49 @@
 import { halfSipHash } from "../../base/hash/half-sip-hash.ts";
-import { limits } from "../../base/limits.ts";
 import { compareRanges, copyRange } from "../../base/words.ts";
-import { Index } from "../storage/keys/index.ts";
-import type { Shared } from "../storage/keys/shared.ts";
-import { Arena } from "../storage/memory/arena.ts";
-import { Defragmenter } from "../storage/memory/defragmenter.ts";
+import type { Index } from "../storage/keys/index.ts";
+import type { Arena } from "../storage/memory/arena.ts";
 import { bytesOf, firstByte, firstWord, viewOfPage, wordsOf } from "../storage/memory/record.ts";
 import { slotBytes } from "../storage/memory/size-classes.ts";
 import { Span } from "../storage/trees/item.ts";
-
-/** The resources that an index takes from the state. */
-export type Memory = Pick<Shared, "pages" | "segments" | "context" | "hashKey">;
+import { bytesPerName, type IndexMemory, type Memory, type RecordOwner } from "./index-memory.ts";
 
 /**
  * Records of any size that are found by name, or by an ID that stays the same when they move. IDs are positive and
  * reused. A record consists of 32-bit words:
  *
- *     ID | hash of the name | length of the name | name, padded | payload
+ *     ID | number of the owner, complemented once unlinked | length of the name | name, padded | payload
  */
-export class NamedRecords {
+export class NamedRecords implements RecordOwner {
+  /** The number of records that are found by name. */
+  size = 0;
+  /** An exclusive upper bound of the IDs. */
+  idLimit = 1;
+  readonly #shared: IndexMemory;
   readonly #arena: Arena;
   readonly #index: Index;
-  readonly #defragmenter: Defragmenter;
+  readonly #number: number;
   readonly #key0: number;
   readonly #key1: number;
   /** The handle of each ID, or 0. */
-  #handles = new Int32Array(idsMin);
+  #handles = noIds;
   /** A stack of the unused IDs below `idLimit`. */
-  #freeIds = new Int32Array(idsMin);
-  /** An exclusive upper bound of the IDs. */
-  idLimit = 1;
+  #freeIds = noIds;
   #freeCount = 0;
+  #slotBytes = 0;
 
-  constructor({ pages, segments, context, hashKey }: Memory) {
-    this.#arena = new Arena(pages);
-    this.#index = new Index(segments, limits.migratedPerWrite, (a, b) => a < b);
-    this.#defragmenter = new Defragmenter(this.#arena, context, (handle) => {
-      const bytes = this.#arena.capacityOf(handle);
-      this.#move(wordsOf(this.#arena, handle)[firstWord(handle)]!, bytes, bytes);
-      return bytes;
-    });
+  constructor({ shared, hashKey }: Memory) {
+    this.#shared = shared;
+    this.#arena = shared.records;
+    this.#index = shared.names;
+    this.#number = shared.recordOwners.add(this);
     // A build adds keys in the order of their hashes in the keyspace, which with the same hash function would crowd the table.
     this.#key0 = ~hashKey[0];
-    this.#key1 = hashKey[1];
+    // Many indexes have the same words, which would also crowd it.
+    this.#key1 = hashKey[1] ^ this.#number;
   }
 
-  /** The number of records that are found by name. */
-  get size(): number {
-    return this.#index.size;
-  }
-
-  get residentBytes(): number {
-    const idBytes = this.#handles.byteLength + this.#freeIds.byteLength;
-    return this.#arena.residentBytes + this.#index.residentBytes + idBytes;
-  }
-
-  get gapBytes(): number {
-    return this.#arena.residentBytes - this.#arena.usedBytes;
+  get usedBytes(): number {
+    return this.#slotBytes + this.size * bytesPerName + this.#handles.byteLength + this.#freeIds.byteLength;
   }
 
   has(id: number): boolean {
@@ -72,6 +59,8 @@ export class NamedRecords {
     const table = this.#index.tableOf(hash);
     for (let slot = table.seek(table.home(hash), hash); slot >= 0; slot = table.seek(slot + 1, hash)) {
       const id = table.handleAt(slot);
+      // The entry may be that of another owner.
+      if (!this.has(id) || !this.#isLinked(id)) continue;
       const handle = this.#handles[id]!;
       const from = firstByte(handle) + headerBytes;
       const to = from + wordsOf(this.#arena, handle)[firstWord(handle) + 2]!;
@@ -85,17 +74,18 @@ export class NamedRecords {
   add(name: Span, hash: number, words: number): number {
     const arena = this.#arena;
     const id = this.#freeCount > 0 ? this.#freeIds[--this.#freeCount]! : this.idLimit++;
-    if (id === this.#handles.length) this.#handles = grown(this.#handles);
-    const handle = arena.allocate(headerBytes + 4 * (wordsFor(name.length) + words));
+    if (id >= this.#handles.length) this.#handles = grown(this.#handles);
+    const handle = this.#allocate(headerBytes + 4 * (wordsFor(name.length) + words));
     const header = wordsOf(arena, handle);
     const at = firstWord(handle);
     header[at] = id;
-    header[at + 1] = hash;
+    header[at + 1] = this.#number;
     header[at + 2] = name.length;
     const view = viewOfPage(arena, handle);
     copyRange(name.bytes, name.view, name.from, name.to, bytesOf(arena, handle), view, 4 * at + headerBytes);
     this.#handles[id] = handle;
     this.#index.insert(hash, id);
+    this.size++;
     return id;
   }
 
@@ -103,17 +93,16 @@ export class NamedRecords {
     this.unlink(id);
     if (this.#freeCount === this.#freeIds.length) this.#freeIds = grown(this.#freeIds);
     this.#freeIds[this.#freeCount++] = id;
-    this.#arena.free(this.#handles[id]!);
-    this.#handles[id] = 0;
-    if (this.#freeCount === this.idLimit - 1) this.clear();
+    this.#free(id);
+    if (this.#freeCount === this.idLimit - 1) this.#resetIds();
   }
 
   /** Frees the name of a record for another one. Its ID stays valid. */
   unlink(id: number): void {
-    const words = this.wordsOf(id);
-    const at = firstWord(this.#handles[id]!) + 1;
-    if (words[at] !== noHash) this.#index.remove(words[at]!, id);
-    words[at] = noHash;
+    if (!this.#isLinked(id)) return;
+    this.#index.remove(this.hash(this.readName(id, moved)), id);
+    this.size--;
+    this.wordsOf(id)[firstWord(this.#handles[id]!) + 1] = ~this.#number;
   }
 
   /** Gives a record the slot for a payload of `words` words, of which the first `keptWords` are preserved. */
@@ -130,7 +119,7 @@ export class NamedRecords {
     return firstWord(handle) + (this.#arena.capacityOf(handle) >> 2) - this.payloadOf(id);
   }
 
-  /** The page of a record, as words. It is valid until the record is resized, or `compact` is called. */
+  /** The page of a record, as words. It is valid until the record is resized, or `IndexMemory.compact` is called. */
   wordsOf(id: number): Int32Array {
     return wordsOf(this.#arena, this.#handles[id]!);
   }
@@ -157,25 +146,55 @@ export class NamedRecords {
     return this.read(id, at + headerBytes / 4, this.wordsOf(id)[at + 2]!, into);
   }
 
-  /** Moves a few records out of sparse pages. Returns whether there was work. */
-  compact(): boolean {
-    return this.#defragmenter.tick();
+  /** Turns all records into garbage. The object cannot be used afterwards. */
+  drop(): void {
+    this.#shared.dropRecords(this.#number);
   }
 
-  clear(): void {
-    this.#defragmenter.reset();
-    this.#arena.clear();
-    this.#index.clear();
-    this.#handles = new Int32Array(idsMin);
-    this.#freeIds = new Int32Array(idsMin);
+  relocate(handle: number): number {
+    const bytes = this.#arena.capacityOf(handle);
+    this.#move(wordsOf(this.#arena, handle)[firstWord(handle)]!, bytes, bytes);
+    return bytes;
+  }
+
+  dispose(count: number): number {
+    const ids = Math.min(count, this.idLimit - 1);
+    for (let id = this.idLimit - ids; id < this.idLimit; id++) {
+      if (!this.has(id)) continue;
+      this.unlink(id);
+      this.#free(id);
+    }
+    this.idLimit -= ids;
+    if (this.idLimit === 1) this.#resetIds();
+    return ids;
+  }
+
+  #isLinked(id: number): boolean {
+    return this.wordsOf(id)[firstWord(this.#handles[id]!) + 1]! >= 0;
+  }
+
+  #allocate(bytes: number): number {
+    this.#slotBytes += slotBytes(bytes);
+    return this.#shared.allocate(bytes);
+  }
+
+  #free(id: number): void {
+    this.#slotBytes -= this.#arena.capacityOf(this.#handles[id]!);
+    this.#arena.free(this.#handles[id]!);
+    this.#handles[id] = 0;
+  }
+
+  #resetIds(): void {
+    this.#handles = this.#freeIds = noIds;
     this.idLimit = 1;
     this.#freeCount = 0;
+    if (this.#index.size === 0) this.#index.clear();
   }
 
   #move(id: number, bytes: number, keptBytes: number): void {
     const arena = this.#arena;
+    const next = this.#allocate(bytes);
     const from = this.read(id, firstWord(this.#handles[id]!), keptBytes, moved);
-    const next = arena.allocate(bytes);
     copyRange(
       from.bytes,
       from.view,
@@ -185,7 +204,7 @@ export class NamedRecords {
       viewOfPage(arena, next),
       firstByte(next),
     );
-    arena.free(this.#handles[id]!);
+    this.#free(id);
     this.#handles[id] = next;
   }
 }
@@ -196,13 +215,12 @@ export function wordsFor(bytes: number): number {
 }
 
 function grown(ids: Int32Array): Int32Array<ArrayBuffer> {
-  const larger = new Int32Array(ids.length + (ids.length >> 1));
+  const larger = new Int32Array(Math.max(idsMin, ids.length + (ids.length >> 1)));
   larger.set(ids);
   return larger;
 }
 
-/** The hash of an unlinked record. Those of names are not negative. */
-const noHash = -1;
 const headerBytes = 12;
 const idsMin = 16;
+const noIds = new Int32Array(0);
 const moved = new Span();

@@ -1,12 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { newestClient } from "../../../test/support/engine/harness.ts";
+import { IndexMemory } from "./index-memory.ts";
 import { OrderedEntries } from "./ordered-entries.ts";
 
 function entriesOf(
   values: readonly (number | string)[],
 ): (min: number | string, max: number | string) => number[] {
-  const entries = new OrderedEntries({ ...newestClient().engine, hashKey: [1, 2] });
+  const entries = new OrderedEntries({ shared: new IndexMemory(newestClient().engine), hashKey: [1, 2] });
   for (const space of [1, 2, 3]) for (const [id, value] of values.entries()) entries.add(space, value, id);
   return (min, max) => {
     const ids: number[] = [];

@@ -1,10 +1,10 @@
 import { limits } from "../../base/limits.ts";
 import type { Batches } from "../../search/evaluation/reader.ts";
 import { Item, type Shape, Span } from "../storage/trees/item.ts";
+import type { MoveNodes } from "../storage/trees/node-defragmenter.ts";
 import { setScore } from "../storage/trees/scores.ts";
-import { SideTree } from "../storage/trees/side-tree.ts";
-import type { Tree } from "../storage/trees/tree.ts";
-import type { Memory } from "./named-records.ts";
+import { Tree } from "../storage/trees/tree.ts";
+import type { IndexMemory, Memory, TreeOwner } from "./index-memory.ts";
 
 /** The most bytes of a text that an entry holds. */
 export const orderedBytesMax = 32;
@@ -13,31 +13,27 @@ export const orderedBytesMax = 32;
  * Entries of a space, a value and an ID, in that order, in a counted B+ tree. It finds terms by a prefix and documents by
  * a range of numbers, and counts both without visiting them. A value is a number, or the beginning of a text.
  */
-export class OrderedEntries {
-  readonly #side: SideTree;
-  readonly #tree: Tree;
+export class OrderedEntries implements TreeOwner {
+  /** The memory of the tree's nodes. */
+  usedBytes = 0;
+  readonly #shared: IndexMemory;
+  readonly #number: number;
+  readonly #tree = new Tree();
 
-  constructor({ pages, context }: Memory) {
-    this.#side = new SideTree(pages, shape, context);
-    this.#tree = this.#side.tree;
-  }
-
-  get residentBytes(): number {
-    return this.#side.residentBytes;
-  }
-
-  get gapBytes(): number {
-    return this.#side.residentBytes - this.#side.usedBytes;
+  constructor({ shared }: Memory) {
+    this.#shared = shared;
+    this.#number = shared.treeOwners.add(this);
+    this.#tree.open(shared.nodes, shape, 0, 0, 0);
   }
 
   /** Adds an entry, unless it exists. */
   add(space: number, value: Value, id: number): void {
-    if (!this.#tree.seek(entryOf(space, value, id))) this.#tree.insert(item);
+    if (!this.#tree.seek(entryOf(space, value, id))) this.#change((tree) => tree.insert(item));
   }
 
   /** Removes an entry, if it exists. */
   remove(space: number, value: Value, id: number): void {
-    if (this.#tree.seek(entryOf(space, value, id))) this.#tree.remove();
+    if (this.#tree.seek(entryOf(space, value, id))) this.#change((tree) => tree.remove());
   }
 
   /** Counts the entries from `min` to `max`. A text as `max` includes all that begin with it. */
@@ -70,12 +66,23 @@ export class OrderedEntries {
     }
   }
 
-  compact(): boolean {
-    return this.#side.compact();
+  moveNodes(move: MoveNodes): void {
+    this.#change((tree) => {
+      tree.root = move(tree.root, tree.height, shape);
+    });
   }
 
-  clear(): void {
-    this.#side.clear();
+  /** Turns all entries into garbage. The object cannot be used afterwards. */
+  drop(): void {
+    this.#shared.nodes.drop(this.#tree.root, this.#tree.height, shape);
+    this.#shared.dropTree(this.#number, this.usedBytes);
+  }
+
+  #change(change: (tree: Tree) => void): void {
+    const { nodes } = this.#shared;
+    const before = nodes.usedBytes;
+    change(this.#tree);
+    this.usedBytes += nodes.usedBytes - before;
   }
 
   /** Points `found` at the entry of the cursor, and moves that on. */

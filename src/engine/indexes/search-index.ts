@@ -12,17 +12,15 @@ import { countDueFields, earliestOf } from "../storage/keys/expiring-hashes.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
 import { deadlineOf, modifiedOf } from "../storage/memory/record.ts";
 import { readKeyOf } from "../storage/memory/record-key.ts";
-import { classes } from "../storage/memory/size-classes.ts";
 import { mayHaveFieldTtls } from "../storage/trees/head.ts";
 import { Span } from "../storage/trees/item.ts";
 import type { Build } from "./build.ts";
 import { Content } from "./content.ts";
 import { ContentReader } from "./content-reader.ts";
 import type { Version } from "./documents.ts";
-import type { IndexPages } from "./index-pages.ts";
+import type { IndexMemory } from "./index-memory.ts";
 import { hasKeyType, openDocument } from "./key-documents.ts";
 import { KeyQueue } from "./key-queue.ts";
-import type { Memory } from "./named-records.ts";
 
 /**
  * Keeps the content of one index up to date with a keyspace. Writes only mark keys, and the content catches up later.
@@ -37,17 +35,17 @@ export class SearchIndex {
   /** The lowest hash of the documents that `processMarks` has left out, or Infinity. The caller resets it. */
   omittedHash: number = Number.POSITIVE_INFINITY;
   readonly #keyspace: Keyspace;
-  readonly #pages: IndexPages;
+  readonly #memory: IndexMemory;
   readonly #content: Content;
   #lastFailure: IndexStatistics["lastFailure"];
   /** The estimated CPU time of the running slice, in the steps of costs.ts. */
   #steps = 0;
 
-  constructor(schema: Schema, keyspace: Keyspace, memory: Memory & { readonly pages: IndexPages }) {
+  constructor(schema: Schema, keyspace: Keyspace, memory: IndexMemory) {
     this.schema = schema;
     this.#keyspace = keyspace;
-    this.#pages = memory.pages;
-    this.#content = new Content(memory, schema);
+    this.#memory = memory;
+    this.#content = new Content({ shared: memory, hashKey: keyspace.hashKey }, schema);
   }
 
   get isBuilt(): boolean {
@@ -55,12 +53,11 @@ export class SearchIndex {
   }
 
   get residentBytes(): number {
-    return emptyBytes + this.#content.residentBytes + this.#pages.overheadBytes + this.marks.residentBytes;
+    return emptyBytes + this.#content.usedBytes + this.marks.residentBytes;
   }
 
-  /** Whether every arena can still open a page for each size class that one document may need. */
   get hasPages(): boolean {
-    return this.#pages.leastLeft > 2 * classes;
+    return this.#memory.hasPages;
   }
 
   /** Whether `compact` has to clean up after a query that ran in slices. */
@@ -69,17 +66,13 @@ export class SearchIndex {
     return views !== undefined && (views.garbage.length > 0 || views.isEmpty);
   }
 
-  get gapBytes(): number {
-    return this.#content.gapBytes;
-  }
-
   get statistics(): Omit<IndexStatistics, "isPaused"> {
     const { documents, terms, entryCount, vectorBytes, failures } = this.#content;
     return {
       documents: documents.records.size - failures,
       terms: terms.records.size,
       records: entryCount,
-      bytes: this.residentBytes - this.gapBytes,
+      bytes: this.residentBytes,
       vectorBytes,
       failures,
       lastFailure: this.#lastFailure,
@@ -152,14 +145,14 @@ export class SearchIndex {
     return true;
   }
 
-  /** Does one step that releases memory. Returns false if there is no such work. */
+  /** Erases some documents that were kept for queries. Returns false if there are none. */
   compact(): boolean {
     return this.hasPages && this.#content.compact();
   }
 
   /** Releases all memory. The index cannot be used afterwards. */
   close(): void {
-    this.#content.clear();
+    this.#content.drop();
   }
 
   /** Makes the document of `key` equal to the record `handle`, or removes it if that is 0. */
@@ -216,5 +209,5 @@ export const stepsPerKey = 250;
 const stepsPerToken = 700;
 const stepsPerFailure = 5_000;
 /** The heap of the objects of an index without documents. */
-const emptyBytes = 10_000;
+const emptyBytes = 2_500;
 const key = new Span();

@@ -1,7 +1,8 @@
 import { type Batches, spaces } from "../../search/evaluation/reader.ts";
 import { stemOf } from "../../search/text/stem.ts";
 import { Span } from "../storage/trees/item.ts";
-import { type Memory, NamedRecords } from "./named-records.ts";
+import type { Memory } from "./index-memory.ts";
+import { NamedRecords } from "./named-records.ts";
 import { type OrderedEntries, orderedBytesMax } from "./ordered-entries.ts";
 import { TextSpan } from "./text-span.ts";
 

@@ -170,7 +170,7 @@ export class Index {
     for (let slot = table.home(hash); ; slot++) {
       const occupant = table.handleAt(slot);
       assert(occupant !== 0, "an entry that is removed or moved is in the index");
-      if (occupant === handle) return slot;
+      if (occupant === handle && table.hashAt(slot) === hash) return slot;
     }
   }
 
