@@ -8,6 +8,7 @@ import { testSize } from "../support/test-size.ts";
 import { until } from "../support/until.ts";
 import { neighbors, tenantDatabase } from "./neighbors.ts";
 import { configuration, PageCluster, password } from "./page-cluster.ts";
+import { search } from "./search.ts";
 import { etcdClient, uses } from "./uses.ts";
 
 const members = [1, 2, 3];
@@ -17,7 +18,7 @@ const megabytes = testSize(40, 1_000);
 const limit = testSize(`maxmemory: ${85 + megabytes}mb`, `container-memory: ${2 * (85 + megabytes)}mb`);
 const pauseMs = 20;
 
-test("no request of the seven uses fails beside a cache burst and a full database, during a rolling restart and after a leader kill", async (t) => {
+test("no request of the seven uses, and no query, fails beside a cache burst and a full database, during a rolling restart and after a leader kill", async (t) => {
   await using cluster = new PageCluster();
   // The status would warn of limits above maxmemory.
   const scaled = configuration.replaceAll(/\d+mb/g, "16mb");
@@ -47,6 +48,7 @@ test("no request of the seven uses fails beside a cache burst and a full databas
   });
   for (const [username, { database, rules, brokenConnection, open }] of Object.entries({
     ...uses,
+    search,
     ...neighbors,
   })) {
     const own = `secret-of-${username}`;

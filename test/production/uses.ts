@@ -38,7 +38,7 @@ export interface Use {
   open(access: Access): Promise<Application>;
 }
 
-const socketErrors =
+export const socketErrors: RegExp =
   /^(?:connect |read |write )?E(?:CONNREFUSED|CONNRESET|PIPE)|^Socket closed unexpectedly|socket (?:hang up|disconnected)/;
 
 /** The uses of a cluster, by the name of the user. Clients that know only one address connect to each member. */
