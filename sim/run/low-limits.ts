@@ -198,6 +198,7 @@ const margins: Limits<readonly number[]> = {
   jsonFilterDepthMax: [4],
   // Search
   searchIndexesMax: [2],
+  searchAliasesMax: [1],
   searchNameBytesMax: [8],
   searchDefinitionBytesMax: [1_024],
   searchDefinitionsHeapBytesMax: [65_536],

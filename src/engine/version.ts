@@ -204,6 +204,10 @@ export const introducedIn = {
   databaseLimits: 13,
   /** FT.AGGREGATE and FT.CURSOR. */
   aggregations: 13,
+  /** FT.ALTER, the aliases of search indexes, FT.TAGVALS and FT.CONFIG. */
+  indexChanges: 13,
+  /** FT.CREATE accepts vectors of the type FLOAT64. */
+  doubleVectors: 13,
 } as const;
 
 /** The highest engine version that this release supports. */

@@ -7,6 +7,7 @@ import { foldCase } from "./text/case.ts";
 import { tagsOf } from "./text/tags.ts";
 import { splitWords } from "./text/words.ts";
 import { readValues } from "./values.ts";
+import { elementBytesOf } from "./vectors/elements.ts";
 
 /** What an index stores of one document. The arrays are indexed by field ID. */
 export interface Analysis {
@@ -27,7 +28,7 @@ export function readFields({ fields }: Schema, document: Document, meter: Meter)
       throw new SearchError("Reading the indexed fields takes too long: split the document");
     if (values === undefined) return undefined;
     for (const text of values.texts) bytes += text.length + 1;
-    bytes += values.numbers.length * (field.type === "VECTOR" ? 4 : bytesPerNumber);
+    bytes += values.numbers.length * (field.type === "VECTOR" ? elementBytesOf(field) : bytesPerNumber);
     if (bytes > limits.searchDocumentBytesMax)
       throw new SearchError(
         `The indexed fields exceed ${limits.searchDocumentBytesMax} bytes: split the document`,

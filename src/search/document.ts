@@ -1,4 +1,5 @@
 import type { Distance } from "./query.ts";
+import type { Vectors } from "./vectors/elements.ts";
 
 /** The value of a key. It is valid only until the next document is opened, or any key changes. */
 export type Document = HashDocument | JsonDocument;
@@ -28,8 +29,8 @@ export interface Bytes {
 export interface Values {
   /** The strings of a TEXT or TAG field, before they are split into words or tags. */
   readonly texts: readonly string[];
-  /** The numbers of a NUMERIC field, pairs of longitude and latitude, or a Float32Array of whole vectors. */
-  readonly numbers: readonly number[] | Float32Array;
+  /** The numbers of a NUMERIC field, pairs of longitude and latitude, or whole vectors. */
+  readonly numbers: readonly number[] | Vectors;
 }
 
 /** The result of a query. */

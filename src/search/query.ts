@@ -1,5 +1,6 @@
 import type { Path } from "../json/path/path.ts";
 import type { Field, GeoField, NumericField, TagField, TextField, VectorField } from "./schema.ts";
+import type { Vectors } from "./vectors/elements.ts";
 
 /** The arguments of FT.SEARCH, resolved for one schema. */
 export interface Request {
@@ -62,7 +63,7 @@ export interface Circle {
 /** The distance from a vector to the nearest vector in a field of a document. */
 export interface Distance {
   readonly field: VectorField;
-  readonly vector: Float32Array;
+  readonly vector: Vectors;
   /** The name of the attribute in the reply, if there is one. */
   readonly name: string | undefined;
 }

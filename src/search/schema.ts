@@ -57,6 +57,7 @@ export interface GeoField extends CommonField {
 
 export interface VectorField extends CommonField {
   readonly type: "VECTOR";
+  readonly elementType: "FLOAT32" | "FLOAT64";
   readonly dimensions: number;
   readonly metric: "COSINE" | "L2" | "IP";
   /** The algorithm and its options are only reported, because every search is exact. */

@@ -11,6 +11,7 @@ import type { Bytes, Document, JsonDocument, Values } from "./document.ts";
 import { SearchError } from "./errors.ts";
 import type { Field, VectorField } from "./schema.ts";
 import { readComponents } from "./vectors/components.ts";
+import { elementBytesOf, newVectors, type Vectors } from "./vectors/elements.ts";
 
 const longitudeMax = 180;
 /** The latitude limit of the Web Mercator projection, as in GEOADD. */
@@ -60,10 +61,10 @@ function readHashField(field: Field, { bytes, from, to }: Bytes, meter: Meter): 
     case "GEO":
       return { texts: none, numbers: readLocation(field, bytes, from, to, meter) };
     case "VECTOR": {
-      if (size !== 4 * field.dimensions)
-        throw invalid(field, `the vector has ${size} bytes instead of ${4 * field.dimensions}`);
+      const expected = elementBytesOf(field) * field.dimensions;
+      if (size !== expected) throw invalid(field, `the vector has ${size} bytes instead of ${expected}`);
       meter.spend(stepsPerAllocation);
-      const numbers = new Float32Array(field.dimensions);
+      const numbers = newVectors(field, field.dimensions);
       copyBytes(bytes, from, to, new Uint8Array(numbers.buffer), 0);
       return finiteVectors(field, numbers);
     }
@@ -159,15 +160,15 @@ function readVectors(field: VectorField, bytes: Buffer, nodes: readonly number[]
       throw invalid(field, `the vector has ${count} elements instead of ${dimensions}`);
   }
   meter.spend(stepsPerAllocation + nodes.length * dimensions * stepsPerValue);
-  const numbers = new Float32Array(nodes.length * dimensions);
+  const numbers = newVectors(field, nodes.length * dimensions);
   for (const [i, at] of nodes.entries()) readComponents(bytes, at, numbers, i * dimensions, meter);
   return finiteVectors(field, numbers);
 }
 
-function finiteVectors(field: Field, numbers: Float32Array): Values {
+function finiteVectors(field: VectorField, numbers: Vectors): Values {
   for (let i = 0; i < numbers.length; i++)
     if (!Number.isFinite(numbers[i]))
-      throw invalid(field, "the vector has an element that is not a finite FLOAT32 number");
+      throw invalid(field, `the vector has an element that is not a finite ${field.elementType} number`);
   return { texts: none, numbers };
 }
 

@@ -52,7 +52,7 @@ refused("an unknown command is answered in Redis' words", [
 const lacks = (feature: string): string =>
   `(kvorum does not include ${feature}: send this command to a Redis server)`;
 const searchCommands =
-  "(kvorum's search has only FT.CREATE, FT.SEARCH, FT.AGGREGATE, FT.CURSOR, FT.INFO, FT._LIST and FT.DROPINDEX)";
+  "(kvorum's search does not include this command: see COMMAND LIST FILTERBY PATTERN ft.*)";
 
 refused("the error for a command of a missing feature names the feature", [
   [["FT.HYBRID", "idx", "*"], unknown("FT.HYBRID", "'idx' '*' ") + searchCommands],

@@ -24,7 +24,10 @@ async function start(rules: string) {
 }
 
 test("each command needs its access to all prefixes, however it is sent", async () => {
-  const commands = { read: ["FT.SEARCH i *", "FT.INFO i"], write: ["FT.DROPINDEX i", "FT.DROPINDEX i DD"] };
+  const commands = {
+    read: ["FT.SEARCH i *", "FT.INFO i", "FT.TAGVALS i t"],
+    write: ["FT.DROPINDEX i", "FT.DROPINDEX i DD"],
+  };
   for (const [rules, prefixes, access] of [
     ["~a:*", "a:", "read write create"],
     ["~a:*", "a:b a:c", "read write create"],
@@ -75,6 +78,38 @@ test("each command needs its access to all prefixes, however it is sent", async 
         }
       }
   }
+});
+
+test("an alias needs access to the prefixes of its old and its new index, however the command is sent", async () => {
+  await using run = await start("+@all ~a:* %R~b:*");
+  const setup = [create("own", "a:"), create("read", "b:"), create("hidden", "c:")].join("; ");
+  for (const [line, isAllowed] of [
+    ["FT.ALTER toOwn SCHEMA ADD n TAG", true],
+    ["FT.ALTER read SCHEMA ADD n TAG", false],
+    ["FT.ALTER toRead SCHEMA ADD n TAG", false],
+    ["FT.ALIASADD new own", true],
+    ["FT.ALIASADD new read", false],
+    ["FT.ALIASUPDATE toOwn own", true],
+    ["FT.ALIASUPDATE toOwn read", false],
+    ["FT.ALIASUPDATE toRead own", false],
+    ["FT.ALIASDEL toOwn", true],
+    ["FT.ALIASDEL toRead", false],
+    ["FT.DROPINDEX toRead DD", false],
+  ] as const)
+    for (const way of [line, `MULTI; ${line}; EXEC`, `EVAL return(redis.call(unpack(ARGV))) 0 ${line}`]) {
+      await run.admin(`FLUSHALL; ${setup}; FT.ALIASADD toOwn own; FT.ALIASADD toRead read`);
+      assert.match(
+        String((await run.joe(way)).at(-1)),
+        isAllowed ? /^OK$/ : /No permissions to access a key/,
+        way,
+      );
+    }
+  await run.admin("FT.ALIASUPDATE toOwn hidden");
+  assert.deepEqual(await run.joe("FT.SEARCH toRead *; FT.SEARCH toOwn *; FT.INFO toOwn"), [
+    [0],
+    denied,
+    denied,
+  ]);
 });
 
 test("ACL LOG records each denial with the name of the index", async () => {

@@ -4,7 +4,9 @@ export const searchLimits = {
 
   /** Maximum number of indexes, enough for one per tenant. Each takes at least 130 KiB once it has documents. */
   searchIndexesMax: 10_000,
-  /** Maximum length of the name of an index. Errors and statistics repeat it. */
+  /** Maximum number of aliases, enough for two of each index. Every member keeps them on the heap. */
+  searchAliasesMax: 20_000,
+  /** Maximum length of the name of an index, or of an alias. Errors and statistics repeat it. */
   searchNameBytesMax: 1_024,
   /**
    * Maximum total size of the arguments of FT.CREATE, with one more byte for each. It allows the maximum number of

@@ -56,6 +56,7 @@ import { listSearchCommands } from "./list/search.ts";
 import { functionCommands } from "./scripting/functions.ts";
 import { scriptUserCommands } from "./scripting/script-user.ts";
 import { scriptCommands } from "./scripting/scripts.ts";
+import { indexAliasCommands } from "./search/aliases.ts";
 import { cursorCommands } from "./search/cursor.ts";
 import { indexDefinitionCommands } from "./search/definitions.ts";
 import { searchCommands } from "./search/search.ts";
@@ -161,6 +162,7 @@ const engineCommands: EngineCommands = {
   ...bloomReadCommands,
   ...bloomChunkCommands,
   ...indexDefinitionCommands,
+  ...indexAliasCommands,
   ...rangeCommands,
   ...leaseCommands,
   ...etcdCommands,

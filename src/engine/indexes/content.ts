@@ -5,6 +5,7 @@ import { cellOf } from "../../search/evaluation/locations.ts";
 import { spaceOf, spaces } from "../../search/evaluation/reader.ts";
 import type { Field, Schema } from "../../search/schema.ts";
 import { storedVectors } from "../../search/vectors/distance.ts";
+import { elementBytesOf, type Vectors } from "../../search/vectors/elements.ts";
 import { Span } from "../storage/trees/item.ts";
 import {
   Documents,
@@ -152,7 +153,7 @@ export class Content {
       const { numbers } = own;
       let value: Section["value"] | undefined;
       if (numbers.length === 0) value = field.isSortable ? sortTextOf(field, own) : undefined;
-      else value = field.type === "VECTOR" ? storedVectors(field, numbers as Float32Array) : numbers;
+      else value = field.type === "VECTOR" ? storedVectors(field, numbers as Vectors) : numbers;
       if (value !== undefined) sections.push({ field: field.id, value });
     }
     return sections;
@@ -189,7 +190,8 @@ export class Content {
       if (field.type === "TEXT" || field.type === "TAG") continue;
       const stored = this.documents.readSection(id, field.id, section);
       const numbers = analysis?.values[field.id]?.numbers ?? noNumbers;
-      if (field.type === "VECTOR") this.vectorBytes += 4 * numbers.length - (stored?.length ?? 0);
+      if (field.type === "VECTOR")
+        this.vectorBytes += elementBytesOf(field) * numbers.length - (stored?.length ?? 0);
       else if (field.isIndexed)
         this.#replaceOrdered(
           id,

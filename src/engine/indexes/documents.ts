@@ -1,5 +1,6 @@
 import { compareRanges } from "../../base/words.ts";
 import type { Weights } from "../../search/evaluation/reader.ts";
+import type { Vectors } from "../../search/vectors/elements.ts";
 import { Span } from "../storage/trees/item.ts";
 import type { Memory } from "./index-memory.ts";
 import { NamedRecords, wordsFor } from "./named-records.ts";
@@ -16,7 +17,7 @@ export interface Version {
 /** What the index stores of one field. See `IndexReader.storedOf`. */
 export interface Section {
   readonly field: number;
-  readonly value: string | readonly number[] | Float32Array;
+  readonly value: string | readonly number[] | Vectors;
 }
 
 /** The `field` of the section that has `Version.deadlines`. */

@@ -75,8 +75,9 @@ export class Indexes {
     return this.#definitions.all;
   }
 
+  /** Returns the index with this name or alias. */
   find(name: string): IndexDefinition | undefined {
-    return this.#definitions.find(name);
+    return this.#definitions.resolve(name);
   }
 
   get residentBytes(): number {

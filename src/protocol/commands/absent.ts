@@ -46,7 +46,7 @@ const absentFeatures: ReadonlyMap<string, string> = new Map([
 export function explainAbsence(name: string): string | undefined {
   // `rename-command` can make a built-in command unknown.
   if (name.startsWith("ft.") && commandNamed(name) === undefined)
-    return "kvorum's search has only FT.CREATE, FT.SEARCH, FT.AGGREGATE, FT.CURSOR, FT.INFO, FT._LIST and FT.DROPINDEX";
+    return "kvorum's search does not include this command: see COMMAND LIST FILTERBY PATTERN ft.*";
   const feature = absentFeatures.get(name.replace(/\..*/s, "."));
   return feature && `kvorum does not include ${feature}: send this command to a Redis server`;
 }

@@ -229,7 +229,8 @@ export interface Resolution {
  *     …LockQueue       the keys prefixed by the lock name in argument 2;
  *                      joinsLockQueue also covers the keys of the lease in argument 3
  *     readsCursor      the keys with the prefixes of the search index in argument 2
- *     …Index           the keys with the prefixes of the search index in argument 1
+ *     …Index           the keys with the prefixes of the search index in argument 1;
+ *                      aliasesIndex also covers the index in argument 2
  */
 export type KeyReach =
   | "nothing"
@@ -245,6 +246,8 @@ export type KeyReach =
   | "readsCursor"
   | "createsIndex"
   | "readsIndex"
+  | "changesIndex"
+  | "aliasesIndex"
   | "dropsIndex";
 
 export type CommandGroup =

@@ -13,7 +13,7 @@ type LookUp = (args: Arguments, at: number) => Command | undefined;
  *     KVORUM WAIT member deadline [SEEN revision term]     or     KVORUM JOIN id index
  *     SESSION ID session sequence lowest-sequence
  *     KVORUM AS user                                       or FULL, EXHAUSTED or NOLEASE; only before a script
- *                                                          or FOR; only before FT.DROPINDEX or LEASE REVOKE
+ *                                                          or FOR; only before a change of an index, or LEASE REVOKE
  *
  * Returns a variant of `outer` that describes what follows it (see `Resolution`). It has the same `id`. Returns
  * `outer` itself if no known command follows. A prefix that is out of order counts as the inner command.
@@ -33,7 +33,8 @@ export function resolvePrefixes(outer: Command, args: Arguments, at: number, loo
  * `isConfined` means that the user has rules for databases, so that all members can also check LEASE REVOKE.
  */
 export function needsUser({ script, reaches, fullName }: Command, isConfined: boolean): boolean {
-  return script !== undefined || reaches === "dropsIndex" || (isConfined && fullName === "lease|revoke");
+  const changesIndex = reaches === "changesIndex" || reaches === "aliasesIndex" || reaches === "dropsIndex";
+  return script !== undefined || changesIndex || (isConfined && fullName === "lease|revoke");
 }
 
 /** Returns the number of arguments of the prefix that starts at argument `at`. */

@@ -4,6 +4,7 @@ import { stemOf } from "../text/stem.ts";
 import { splitWords } from "../text/words.ts";
 import { readValues } from "../values.ts";
 import { distanceFrom } from "../vectors/distance.ts";
+import { elementBytesOf } from "../vectors/elements.ts";
 import { type Condition, noMatch } from "./condition.ts";
 import { type Context, stepsPerDocument, stepsPerTest, stepsPerTextByte } from "./context.ts";
 import { cellsCovering, isInCircle } from "./locations.ts";
@@ -172,7 +173,8 @@ export function measuring({ index, meter }: Context, distance: Distance): (id: n
     const { bytes, from, to } = stored;
     meter.spend(stepsPerTest + (to - from) / vectorBytesPerStep);
     let least = Number.POSITIVE_INFINITY;
-    for (let at = from; at < to; at += 4 * field.dimensions) least = Math.min(least, distanceTo(bytes, at));
+    for (let at = from; at < to; at += elementBytesOf(field) * field.dimensions)
+      least = Math.min(least, distanceTo(bytes, at));
     return least;
   };
 }

@@ -107,7 +107,7 @@ function optionsOf(field: Field): Entries {
   if (field.type !== "VECTOR") return {};
   return {
     algorithm: field.algorithm,
-    data_type: "FLOAT32",
+    data_type: field.elementType,
     dim: field.dimensions,
     distance_metric: field.metric,
     ...Object.fromEntries(field.tuning),

@@ -12,6 +12,11 @@ export class SearchArguments {
     this.#words = words;
   }
 
+  /** The number of arguments that were read. */
+  get position(): number {
+    return this.#at;
+  }
+
   get isDone(): boolean {
     return this.#at === this.#words.length;
   }

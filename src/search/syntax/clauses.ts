@@ -1,6 +1,7 @@
 import { limits } from "../../base/limits.ts";
 import { SearchError, unsupported } from "../errors.ts";
 import type { Distance, Nearest, Query } from "../query.ts";
+import { newVectors } from "../vectors/elements.ts";
 import { amountOf, countOf } from "./arguments.ts";
 import type { QueryContext } from "./context.ts";
 import { shown, tooLarge } from "./errors.ts";
@@ -55,7 +56,7 @@ function parseDistance(context: QueryContext, fieldName: string): Distance {
   const field = context.indexedField(fieldName);
   if (field?.type !== "VECTOR")
     throw new SearchError(`Expected a VECTOR field, but \`${shown(fieldName)}\` is not one`);
-  const vector = new Float32Array(field.dimensions);
+  const vector = newVectors(field, field.dimensions);
   if (bytes.length !== vector.byteLength)
     throw new SearchError(
       `Error parsing vector similarity query: query vector blob size (${bytes.length}) does not match index's expected size (${vector.byteLength}).`,

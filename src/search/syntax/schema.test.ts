@@ -46,7 +46,14 @@ test("each type of field has its options and defaults", () => {
   const text = { type: "TEXT", weight: 1, isStemmed: true };
   const tag = { type: "TAG", separator: ",", isCaseSensitive: false };
   const unnormalized = { isSortable: true, isUnnormalized: true };
-  const flat = { type: "VECTOR", dimensions: 3, metric: "IP", algorithm: "FLAT", tuning: [] };
+  const flat = {
+    type: "VECTOR",
+    elementType: "FLOAT32",
+    dimensions: 3,
+    metric: "IP",
+    algorithm: "FLAT",
+    tuning: [],
+  };
   for (const [definition, expected] of [
     ["TEXT", text],
     [
@@ -71,6 +78,7 @@ test("each type of field has its options and defaults", () => {
       "vector hnsw 12 dim 32768 type float32 distance_metric cosine m 8 ef_runtime 10 epsilon 0.01",
       {
         ...flat,
+        elementType: "FLOAT32",
         dimensions: 32_768,
         metric: "COSINE",
         algorithm: "HNSW",
@@ -164,7 +172,7 @@ test("the other options of Redis are rejected by name", () => {
     ...options.split(",").map((option) => [`${option} SCHEMA f TAG`, option] as const),
     ["SCHEMA f TEXT PHONETIC dm:en", "PHONETIC"],
     ["SCHEMA f GEOSHAPE", "GEOSHAPE"],
-    ["SCHEMA f VECTOR FLAT 2 TYPE FLOAT64", "TYPE FLOAT64"],
+    ["SCHEMA f VECTOR FLAT 2 TYPE FLOAT16", "TYPE FLOAT16"],
   ] as const)
     assertText(
       outcomeOf(() => schema(definition)),

@@ -6,7 +6,7 @@ import { defaultStopWords } from "../text/words.ts";
 import { amountOf, checkedWeight, SearchArguments, unknownOption } from "./arguments.ts";
 import { badArgument, shown, tooLarge } from "./errors.ts";
 import { SearchPaths } from "./paths.ts";
-import { parseVectorOptions } from "./vector-field.ts";
+import { parseVectorOptions, type VectorTypes } from "./vector-field.ts";
 
 const omittedOptions: ReadonlyMap<string, string> = new Map([
   ["FILTER", "select the documents by PREFIX, or filter in the query"],
@@ -21,13 +21,47 @@ const omittedOptions: ReadonlyMap<string, string> = new Map([
  * Parses the arguments of FT.CREATE after the name of the index. It runs while log entries are applied and snapshots are
  * loaded, so a change to what it accepts needs a new engine version.
  */
-export function parseSchema(words: readonly string[]): Schema {
+export function parseSchema(
+  words: readonly string[],
+  vectorTypes: VectorTypes = ["FLOAT32", "FLOAT64"],
+): Schema {
   const args = argumentsOf(words);
   const options = parseOptions(args);
   return {
     ...options,
-    fields: parseFields(args, options.keyType === "JSON" ? new SearchPaths() : undefined),
+    fields: parseFields(args, options.keyType === "JSON" ? new SearchPaths() : undefined, vectorTypes),
   };
+}
+
+/** The arguments of FT.CREATE after the name of the index, and their meaning. */
+interface Definition {
+  readonly words: readonly string[];
+  readonly schema: Schema;
+}
+
+/**
+ * Returns a definition with the fields of FT.ALTER. They come last, unless FT.CREATE would then read the first name as an
+ * option of the field before it, as in `title TEXT weight NUMERIC`.
+ */
+export function addFields({ words, schema }: Definition, added: readonly string[]): Definition {
+  const args = argumentsOf(words);
+  parseOptions(args);
+  const [options, existing] = [words.slice(0, args.position), words.slice(args.position)];
+  const { fields } = parseSchema([...options, ...added]);
+  const isAppended = !isOptionOf(schema.fields.at(-1)!, added[0]!);
+  if (!isAppended && isOptionOf(fields.at(-1)!, existing[0]!))
+    throw new SearchError(`\`${shown(added[0]!)}\` would be read as an option: add another field before it`);
+  const all = isAppended ? [...words, ...added] : [...options, ...added, ...existing];
+  return { words: all, schema: parseSchema(all) };
+}
+
+/** Whether `parseField` takes a word after this field as one of its options. */
+function isOptionOf({ type, isSortable }: Field, word: string): boolean {
+  const own = { TEXT: "WEIGHT NOSTEM PHONETIC", TAG: "SEPARATOR CASESENSITIVE" };
+  const ofStrings = type === "TEXT" || type === "TAG" ? ` INDEXEMPTY WITHSUFFIXTRIE ${own[type]}` : "";
+  return `SORTABLE NOINDEX INDEXMISSING${isSortable ? " UNF" : ""}${ofStrings}`
+    .split(" ")
+    .includes(word.toUpperCase());
 }
 
 /** Returns the prefixes that `parseSchema` would return, without the cost of parsing the fields. */
@@ -63,13 +97,17 @@ function parseOptions(args: SearchArguments): Omit<Schema, "fields"> {
   return { keyType, prefixes: prefixes.length > 0 ? prefixes : [""], score, stopWords };
 }
 
-function parseFields(args: SearchArguments, paths: SearchPaths | undefined): Field[] {
+function parseFields(
+  args: SearchArguments,
+  paths: SearchPaths | undefined,
+  vectorTypes: VectorTypes,
+): Field[] {
   if (args.isDone) throw new SearchError("Fields arguments are missing");
   const fields = new Map<string, Field>();
   while (!args.isDone) {
     if (fields.size === limits.searchFieldsMax)
       throw tooLarge(`an index may have ${limits.searchFieldsMax} fields: list only those that queries use`);
-    const field = parseField(args, fields.size, paths);
+    const field = parseField(args, fields.size, paths, vectorTypes);
     if (fields.has(field.name)) throw new SearchError(`Duplicate field in schema - ${shown(field.name)}`);
     fields.set(field.name, field);
   }
@@ -78,14 +116,19 @@ function parseFields(args: SearchArguments, paths: SearchPaths | undefined): Fie
 
 const fieldTypes = ["TEXT", "TAG", "NUMERIC", "GEO", "VECTOR"] as const;
 
-function parseField(args: SearchArguments, id: number, paths: SearchPaths | undefined): Field {
+function parseField(
+  args: SearchArguments,
+  id: number,
+  paths: SearchPaths | undefined,
+  vectorTypes: VectorTypes,
+): Field {
   const identifier = args.text("SCHEMA");
   const name = args.accept("AS") ? args.text("AS") : identifier;
   if (args.isDone) throw new SearchError(`Field \`${shown(name)}\` does not have a type`);
   if (args.accept("GEOSHAPE")) throw unsupported("GEOSHAPE", "use GEO for points");
   const type = fieldTypes.find((keyword) => args.accept(keyword));
   if (type === undefined) throw new SearchError(`Invalid field type for field \`${shown(name)}\``);
-  const vector = type === "VECTOR" ? parseVectorOptions(args) : undefined;
+  const vector = type === "VECTOR" ? parseVectorOptions(args, vectorTypes) : undefined;
   const common = {
     id,
     identifier,

@@ -8,7 +8,7 @@ import { unescaped, wordEnd } from "./lexer.ts";
 import { joined, none, vanished } from "./operators.ts";
 
 /** A shorter prefix, suffix or infix matches nothing, as in Redis. */
-const affixBytesMin = 2;
+export const affixBytesMin = 2;
 const editsMax = 3;
 
 /** Parses a word, a pattern with `*`, or a phrase. */

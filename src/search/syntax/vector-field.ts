@@ -4,7 +4,10 @@ import type { VectorField } from "../schema.ts";
 import { amountOf, countOf, SearchArguments } from "./arguments.ts";
 import { badArgument, shown } from "./errors.ts";
 
-type VectorOptions = Pick<VectorField, "dimensions" | "metric" | "algorithm" | "tuning">;
+type VectorOptions = Pick<VectorField, "elementType" | "dimensions" | "metric" | "algorithm" | "tuning">;
+
+/** The types that an engine version accepts. */
+export type VectorTypes = readonly VectorField["elementType"][];
 
 interface Algorithm {
   /** The options that tune an approximate search or its memory. They have no effect on an exact search. */
@@ -38,19 +41,17 @@ const algorithms: Readonly<Record<VectorField["algorithm"], Algorithm>> = {
 };
 
 /** Parses the arguments after the field type VECTOR. */
-export function parseVectorOptions(outer: SearchArguments): VectorOptions {
+export function parseVectorOptions(outer: SearchArguments, types: VectorTypes): VectorOptions {
   const algorithm = outer.choice("VECTOR", ["FLAT", "HNSW", "SVS-VAMANA"]);
   const { options, reported } = algorithms[algorithm];
   const args = new SearchArguments(outer.list(algorithm));
   const values = new Map<string, number | string>();
-  let hasType = false;
+  let elementType: VectorField["elementType"] | undefined;
   let dimensions: number | undefined;
   let metric: VectorField["metric"] | undefined;
   while (!args.isDone) {
-    if (args.accept("TYPE")) {
-      args.only("TYPE", "FLOAT32");
-      hasType = true;
-    } else if (args.accept("DIM")) dimensions = countOf(args.text("DIM"), "DIM");
+    if (args.accept("TYPE")) elementType = args.only("TYPE", ...types);
+    else if (args.accept("DIM")) dimensions = countOf(args.text("DIM"), "DIM");
     else if (args.accept("DISTANCE_METRIC"))
       metric = args.choice("DISTANCE_METRIC", ["COSINE", "L2", "IP"] as const);
     else {
@@ -60,7 +61,7 @@ export function parseVectorOptions(outer: SearchArguments): VectorOptions {
       values.set(option, parseTuning(option, args.text(option)));
     }
   }
-  if (!hasType || dimensions === undefined || metric === undefined)
+  if (elementType === undefined || dimensions === undefined || metric === undefined)
     throw badArgument(algorithm, "TYPE, DIM and DISTANCE_METRIC");
   if (dimensions < 1 || dimensions > limits.searchDimensionsMax)
     throw badArgument("DIM", `an integer from 1 to ${limits.searchDimensionsMax}`);
@@ -68,7 +69,7 @@ export function parseVectorOptions(outer: SearchArguments): VectorOptions {
     const value = values.get(name.toUpperCase()) ?? byDefault;
     return value === undefined ? [] : [[name, value] as const];
   });
-  return { dimensions, metric, algorithm, tuning };
+  return { elementType, dimensions, metric, algorithm, tuning };
 }
 
 /** The tuning options whose value is a keyword. */

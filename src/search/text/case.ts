@@ -35,12 +35,18 @@ function foldUtf8(text: string): string {
     let code = first & (0x7f >> length);
     for (let i = 1; i < length; i++) code = (code << 6) | (bytes[at + i]! & 0x3f);
     size = writeUtf8(folded, size, lowerCaseOf(code));
+    if (code === dottedCapitalI) size = writeUtf8(folded, size, combiningDot);
     at += length;
   }
   return folded.toString("latin1", 0, size);
 }
 
+/** The only character whose lowercase form has two code points: `i` and a combining dot. */
+const dottedCapitalI = 0x130;
+const combiningDot = 0x307;
+
 function lowerCaseOf(code: number): number {
+  if (code === dottedCapitalI) return 0x69;
   const variants = caseVariants(code);
   if (variants === undefined) return code;
   // Of several lowercase forms, such as the two of sigma, the regular one is 32 code points above the capital letter.

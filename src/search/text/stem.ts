@@ -1,7 +1,7 @@
 import { stem } from "porter2";
 
 /** Shorter words are not stemmed, as with the default MINSTEMLEN of Redis. */
-const stemmedBytesMin = 4;
+export const stemmedBytesMin = 4;
 /** Longer words are not English, but hashes or encoded data, and stemming them would only take time. */
 const stemmedBytesMax = 64;
 

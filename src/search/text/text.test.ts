@@ -46,6 +46,13 @@ test("all case variants of a character fold to one of them, which is the usual l
   for (const text of ["@A", "Z[", "`az{"]) assert.equal(foldCase(text), text.toLowerCase());
 });
 
+test("every character folds like its lowercase form", () => {
+  for (let code = 0; code < 0x1f000; code++) {
+    const text = String.fromCodePoint(code).repeat(3);
+    if (text !== text.toLowerCase()) assert.equal(foldCase(utf8(text)), foldCase(utf8(text.toLowerCase())), text);
+  }
+});
+
 test("folding keeps invalid UTF-8", () => {
   for (const invalid of ["\xc9", "\x80", "\xff", "\xc1\x81", "\xed\xa0\x80", "\xe2\x84", "\xf4\x90\x80\x80"])
     assert.equal(foldCase(`A${invalid}\xc3\x89${invalid}`), `a${invalid}\xc3\xa9${invalid}`);

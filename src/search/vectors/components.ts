@@ -4,6 +4,7 @@ import { viewOf } from "../../base/words.ts";
 import { MINUS, POINT } from "../../json/characters.ts";
 import { endOf, isNumber, payloadOf } from "../../json/node.ts";
 import { numberAt } from "../../json/numbers.ts";
+import type { Vectors } from "./elements.ts";
 
 /** The number of bytes that `readFraction` may read, however short the number is. */
 const lookaheadBytes = 15;
@@ -14,21 +15,22 @@ const digitMasks = Int32Array.from({ length: 40 }, (_, i) =>
 
 /**
  * Writes the elements of the JSON array at `array` to `numbers` from the index `first`. Each is its double rounded to
- * float32, or NaN if it is not a number.
+ * their type, or NaN if it is not a number.
  */
 export function readComponents(
   bytes: Buffer,
   array: number,
-  numbers: Float32Array,
+  numbers: Vectors,
   first: number,
   meter: Meter,
 ): void {
   const view = viewOf(bytes);
   const end = endOf(bytes, array);
+  const isSingle = numbers instanceof Float32Array;
   for (let at = payloadOf(bytes, array), index = first; at < end; index++) {
     const next = endOf(bytes, at);
     if (!isNumber(bytes, at)) numbers[index] = Number.NaN;
-    else if (at + lookaheadBytes >= end || !readFraction(view, at + 1, next, numbers, index))
+    else if (!isSingle || at + lookaheadBytes >= end || !readFraction(view, at + 1, next, numbers, index))
       numbers[index] = parseShortDecimal(bytes, at + 1, next) ?? Number(numberAt(bytes, at, meter));
     at = next;
   }

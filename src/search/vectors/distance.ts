@@ -1,7 +1,8 @@
 import { lazyKernels } from "../../base/kernels/kernels.ts";
-import { copyBytes } from "../../base/words.ts";
+import { copyBytes, viewOf } from "../../base/words.ts";
 import type { Distance } from "../query.ts";
 import type { VectorField } from "../schema.ts";
+import { newVectors, type Vectors } from "./elements.ts";
 import * as source from "./kernels.ts";
 import { blockBytes, storedAt } from "./kernels.ts";
 import { wasm } from "./kernels-wasm.ts";
@@ -16,9 +17,10 @@ let loaded: Uint8Array | undefined;
  * Returns vectors in the form in which an index stores them, and does not change `numbers`. For COSINE, each is scaled to
  * the length 1. A zero vector stays zero, so its distance from any vector is 1.
  */
-export function storedVectors({ metric, dimensions }: VectorField, numbers: Float32Array): Float32Array {
+export function storedVectors(field: VectorField, numbers: Vectors): Vectors {
+  const { metric, dimensions } = field;
   if (metric !== "COSINE") return numbers;
-  const scaled = new Float32Array(numbers.length);
+  const scaled = newVectors(field, numbers.length);
   for (let from = 0; from < numbers.length; from += dimensions) {
     let squares = 0;
     for (let i = from; i < from + dimensions; i++) squares += numbers[i]! * numbers[i]!;
@@ -30,10 +32,11 @@ export function storedVectors({ metric, dimensions }: VectorField, numbers: Floa
 
 /**
  * Returns a function that computes the distance to the stored vector at an offset, which need not be aligned. The result is
- * a float32, and is the same on every member. An overflow makes it infinite, but never NaN.
+ * of the field's type, and is the same on every member. An overflow makes it infinite, but never NaN.
  * The function may keep a copy of the bytes that it has seen, so those must not change while it is in use.
  */
 export function distanceFrom({ field, vector }: Distance): (bytes: Buffer, at: number) => number {
+  if (field.elementType === "FLOAT64") return doubleDistanceFrom(field, storedVectors(field, vector));
   const { memory, products, squares } = kernels();
   const { buffer, byteOffset, byteLength: size } = storedVectors(field, vector);
   const query = new Uint8Array(buffer, byteOffset, size);
@@ -61,5 +64,20 @@ export function distanceFrom({ field, vector }: Distance): (bytes: Buffer, at: n
     const stored = storedAt + at - from;
     const distance = isL2 ? squares(stored, size) : Math.fround(1 - products(stored, size));
     return Number.isNaN(distance) ? Number.POSITIVE_INFINITY : distance;
+  };
+}
+
+function doubleDistanceFrom({ metric }: VectorField, query: Vectors): (bytes: Buffer, at: number) => number {
+  const isL2 = metric === "L2";
+  return (bytes, at) => {
+    const view = viewOf(bytes);
+    let sum = 0;
+    for (let i = 0; i < query.length; i++) {
+      const stored = view.getFloat64(at + 8 * i, true);
+      const difference = query[i]! - stored;
+      sum += isL2 ? difference * difference : query[i]! * stored;
+    }
+    if (Number.isNaN(sum)) return Number.POSITIVE_INFINITY;
+    return isL2 ? sum : 1 - sum;
   };
 }

@@ -6,7 +6,7 @@ import { denialMessage, denialOf, deniedObject } from "../../state/users/user.ts
 import { introducedIn } from "../../version.ts";
 
 /**
- * The prefix that a member adds to FT.DROPINDEX of a restricted user, and to LEASE REVOKE of one with rules for databases:
+ * The prefix that a member adds when a restricted user changes an existing index or an alias, and to LEASE REVOKE of one with rules for databases:
  *
  *     KVORUM FOR joe FT.DROPINDEX index DD
  *

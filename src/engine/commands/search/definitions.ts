@@ -1,9 +1,10 @@
 import { limits } from "../../../base/limits.ts";
 import { Meter } from "../../../base/meter.ts";
+import type { Arguments } from "../../../protocol/arguments.ts";
 import { readFields } from "../../../search/analysis.ts";
-import { indexExists, SearchError } from "../../../search/errors.ts";
+import { indexExists, SearchError, unsupported } from "../../../search/errors.ts";
 import type { Schema } from "../../../search/schema.ts";
-import { parseSchema } from "../../../search/syntax/schema.ts";
+import { addFields, parseSchema } from "../../../search/syntax/schema.ts";
 import {
   stepsPerChange,
   stepsPerCompiledByte,
@@ -25,45 +26,80 @@ import { Span } from "../../storage/trees/item.ts";
 import { introducedIn } from "../../version.ts";
 import { syntaxError } from "../shared/errors.ts";
 import { removeRecord } from "../shared/values.ts";
+import { config } from "./config.ts";
 import { findIndex, orReject, wordsAfterName } from "./handler.ts";
 
 const since = introducedIn.searchIndexes;
 
 /** The commands that change or list the definitions of indexes. They never read the content. */
 export const indexDefinitionCommands: EngineCommands = {
-  "ft.create": { run: create, since, allocates: "elements", event: "none" },
+  "ft.create": {
+    run: create,
+    since,
+    newArguments: { since: introducedIn.doubleVectors, areIn: hasDoubleVectors, what: "FLOAT64" },
+    allocates: "elements",
+    event: "none",
+  },
+  "ft.alter": { run: alter, since: introducedIn.indexChanges, allocates: "elements", event: "none" },
   "ft.dropindex": { run: drop, since, allocates: "none", event: ["generic", "del"] },
+  "ft.config": { run: config, since: introducedIn.indexChanges, allocates: "none", event: "none" },
   "ft._list": { run: list, since, allocates: "none", event: "none" },
 };
 
 function create(x: Execution): void {
   const { args, state, out } = x;
-  const definitions = state.indexDefinitions;
   if (x.db !== 0) out.error("Cannot create index on db != 0");
   else if (state.shard.isActive) out.error(needsOneShard);
   else if (findIndex(x) !== undefined) out.error(indexExists);
   else if (args.lengthOf(1) > limits.searchNameBytesMax)
     out.error(`TOO_LARGE the name of an index may have ${limits.searchNameBytesMax} bytes`);
-  else if (definitions.size >= limits.searchIndexesMax)
+  else if (state.indexDefinitions.size >= limits.searchIndexesMax)
     out.error(
       `TOO_LARGE there may be ${limits.searchIndexesMax} indexes: drop one, or let several share a TAG field`,
     );
   else {
     const words = wordsAfterName(x);
     x.work += (args.to - args.from) * stepsPerCompiledByte;
-    const schema = orReject(x, () => parseSchema(words));
-    if (schema === undefined) return;
-    const definition = { name: args.text(1), words, revision: state.context.revision, schema };
-    if (definitions.heapBytes + heapBytesOf(definition) > limits.searchDefinitionsHeapBytesMax) {
-      out.error(
-        `TOO_LARGE the definitions of all indexes may take ${limits.searchDefinitionsHeapBytesMax} bytes: drop one, or use fewer fields`,
-      );
-      return;
-    }
-    definitions.add(definition);
-    x.changed = true;
-    out.ok();
+    const vectorTypes = state.rules.doubleVectors ? undefined : (["FLOAT32"] as const);
+    const schema = orReject(x, () => parseSchema(words, vectorTypes));
+    if (schema !== undefined) store(x, { name: args.text(1), words, schema });
   }
+}
+
+function hasDoubleVectors(args: Arguments): boolean {
+  for (let at = 3; at < args.count; at++) if (args.is(at, "float64") && args.is(at - 1, "type")) return true;
+  return false;
+}
+
+function alter(x: Execution): void {
+  const { args, out } = x;
+  const replaced = findIndex(x);
+  if (replaced === undefined) out.error("Unknown index name");
+  else if (args.is(2, "skipinitialscan")) out.error(unsupported("SKIPINITIALSCAN").message);
+  else if (!args.is(2, "schema")) out.error("ALTER must be followed by SCHEMA");
+  else if (!args.is(3, "add")) out.error("Unknown action passed to ALTER SCHEMA");
+  else {
+    const bytes = replaced.words.reduce((sum, word) => sum + word.length + 1, args.to - args.from);
+    x.work += parsesPerAlteration * bytes * stepsPerCompiledByte;
+    const altered = orReject(x, () => addFields(replaced, wordsAfterName(x).slice(2)));
+    if (altered !== undefined) store(x, { name: replaced.name, ...altered }, heapBytesOf(replaced));
+  }
+}
+
+/** Stores a definition with a new revision, so that each member builds its content. */
+function store(x: Execution, parts: Omit<IndexDefinition, "revision">, replacedBytes: number = 0): void {
+  const { indexDefinitions, context } = x.state;
+  const definition = { ...parts, revision: context.revision };
+  const heapBytes = indexDefinitions.heapBytes - replacedBytes + heapBytesOf(definition);
+  if (heapBytes > limits.searchDefinitionsHeapBytesMax) {
+    x.out.error(
+      `TOO_LARGE the definitions of all indexes may take ${limits.searchDefinitionsHeapBytesMax} bytes: drop one, or use fewer fields`,
+    );
+    return;
+  }
+  indexDefinitions.add(definition);
+  x.changed = true;
+  x.out.ok();
 }
 
 const needsOneShard =
@@ -154,5 +190,6 @@ function* removeDocuments(
     }
 }
 
+const parsesPerAlteration = 3;
 const keysPerCheck = 4;
 const key = new Span();

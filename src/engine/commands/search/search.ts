@@ -17,6 +17,7 @@ import { introducedIn } from "../../version.ts";
 import { runAggregation } from "./aggregate.ts";
 import { noSuchIndex, requireIndex } from "./handler.ts";
 import { runQuery } from "./query.ts";
+import { tagValues } from "./tag-values.ts";
 
 const read = { since: introducedIn.searchIndexes, allocates: "none", event: "none", isLongRequest } as const;
 
@@ -24,6 +25,7 @@ const read = { since: introducedIn.searchIndexes, allocates: "none", event: "non
 export const searchCommands: EngineCommands = {
   "ft.aggregate": { ...read, since: introducedIn.aggregations, run: runAggregation },
   "ft.search": { ...read, run: search },
+  "ft.tagvals": { ...read, since: introducedIn.indexChanges, run: tagValues },
   "ft.info": { ...read, run: info },
 };
 

@@ -20,7 +20,7 @@ type Check = (
   indexes?: IndexLookup,
 ) => number | undefined;
 
-/** Finds the search index that a command names. */
+/** Finds the search index that a command names, also by an alias. */
 export interface IndexLookup {
   find(name: string): { readonly schema: Schema } | undefined;
 }
@@ -43,6 +43,8 @@ const checks: Readonly<Record<KeyReach, (command: Command) => Check | undefined>
   readsCursor: () => keysOfIndex(READ, 2),
   createsIndex: () => newIndex,
   readsIndex: () => keysOfIndex(READ),
+  changesIndex: () => keysOfIndex(READ | WRITE),
+  aliasesIndex: () => oldAndNewTarget,
   dropsIndex: () => keysOfIndex(WRITE),
 };
 
@@ -92,6 +94,11 @@ function keysOfIndex(requiredAccess: number, at: number = 1): Check {
       ? undefined
       : at;
   };
+}
+
+/** Checks FT.ALIASADD and FT.ALIASUPDATE, which decide the index that the queries of other users read. */
+function oldAndNewTarget(...request: Parameters<Check>): number | undefined {
+  return keysOfIndex(READ | WRITE)(...request) ?? keysOfIndex(READ | WRITE, 2)(...request);
 }
 
 /** Checks FT.CREATE, whose user must be able to query the index and to drop it. The command itself rejects invalid arguments. */

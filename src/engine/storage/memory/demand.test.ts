@@ -189,6 +189,7 @@ test("every write either declares a memory demand or is known to add nothing", (
     "etcd|txndelete",
     "flushall",
     "flushdb",
+    "ft.aliasdel",
     "ft.dropindex",
     "function|delete",
     "function|flush",

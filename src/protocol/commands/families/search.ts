@@ -14,6 +14,16 @@ const readsContent = {
   reaches: "readsIndex",
 } as const;
 
+const setsAlias = {
+  ...common,
+  arity: 3,
+  flags: ["write", "denyoom"],
+  reaches: "aliasesIndex",
+  cost: "request",
+  complexity: "O(1)",
+  syntax: "alias index",
+} as const;
+
 /** Commands for search indexes. */
 export const searchDefinitions: readonly CommandDefinition[] = family("search", [
   {
@@ -27,6 +37,30 @@ export const searchDefinitions: readonly CommandDefinition[] = family("search", 
     complexity: "O(F) where F is the number of fields. The index is built in the background",
     syntax:
       "index [ON <HASH | JSON>] [PREFIX count prefix [prefix ...]] [SCORE score] [STOPWORDS count [word [word ...]]] <SCHEMA field type [argument [argument ...]]>",
+  },
+  {
+    ...common,
+    name: "ft.alter",
+    arity: -5,
+    flags: ["write", "denyoom"],
+    reaches: "changesIndex",
+    cost: "request",
+    summary: "Adds fields to a search index",
+    complexity: "O(F) where F is the number of all fields. The index is built again in the background",
+    syntax: "index SCHEMA ADD field type [argument [argument ...]]",
+  },
+  { ...setsAlias, name: "ft.aliasadd", summary: "Adds an alias of a search index" },
+  { ...setsAlias, name: "ft.aliasupdate", summary: "Adds an alias, or moves it to another search index" },
+  {
+    ...common,
+    name: "ft.aliasdel",
+    arity: 2,
+    flags: ["write"],
+    reaches: "changesIndex",
+    cost: "request",
+    summary: "Removes an alias of a search index",
+    complexity: "O(1)",
+    syntax: "alias",
   },
   {
     ...readsContent,
@@ -81,6 +115,24 @@ export const searchDefinitions: readonly CommandDefinition[] = family("search", 
     summary: "Returns the definition, size and progress of a search index",
     complexity: "O(1), or O(N) where N is the number of keys while the index is being built",
     syntax: "index",
+  },
+  {
+    ...readsContent,
+    name: "ft.tagvals",
+    arity: 3,
+    summary: "Returns the different tags in a field of a search index",
+    complexity: "O(N) where N is the number of tags",
+    syntax: "index field",
+  },
+  {
+    // The values may differ between releases.
+    ...readsContent,
+    name: "ft.config",
+    arity: -3,
+    reaches: "nothing",
+    summary: "Returns the fixed settings of search",
+    complexity: "O(1)",
+    syntax: "GET name",
   },
   {
     ...common,

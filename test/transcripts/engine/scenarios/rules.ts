@@ -248,5 +248,20 @@ export const ruleScenarios: readonly Scenario[] = [
     multi KVORUM AS ann EVAL 'return {redis.pcall("FT._LIST"), redis.pcall("SET", "k", "v")}' 0
     multi EVAL 'return {redis.pcall("FT.INFO"), redis.pcall("KVORUM", "FOR", "joe", "FT.DROPINDEX", "i")}' 0`,
   ),
+  scenario(
+    "indexChanges, doubleVectors",
+    12,
+    `multi FT.CREATE d SCHEMA v VECTOR FLAT 6 TYPE FLOAT64 DIM 2 DISTANCE_METRIC L2 ; FT.CREATE h SCHEMA v VECTOR FLAT 2 TYPE FLOAT16
+    multi FT.CREATE i SCHEMA t TAG ; EVAL 'return {redis.pcall("FT.ALTER", "i", "SCHEMA", "ADD", "n", "TAG"), redis.pcall("FT.ALIASADD", "a", "i")}' 0
+    multi EVAL 'return {redis.pcall("FT.TAGVALS", "i", "t"), redis.pcall("FT.CONFIG", "GET", "*")}' 0`,
+  ),
+  scenario(
+    "lenientDocuments",
+    12,
+    `alone FT.CREATE i SCHEMA t TEXT p GEO v VECTOR FLAT 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2
+    alone HSET large t <<8388609:x>> ; HSET place p 1, ; HSET vector v '\\xff\\xff\\xff\\xff' ; HSET valid t x
+    multi FT.DROPINDEX i DD ; EXISTS large ; EXISTS place ; EXISTS vector ; EXISTS valid`,
+  ),
+  scenario("databasePermissions", 12, "alone KVORUM USER joe on ~* +@all db=1 ; KVORUM USER ann on resetdbs"),
   scenario("lastExistingEntry", 10, "multi XADD s 1 f v ; XADD s 2 f v ; XDEL s 2 ; XREAD STREAMS s +"),
 ];
