@@ -210,7 +210,7 @@ const margins: Limits<readonly number[]> = {
   searchDocumentBytesMax: [4_096],
   searchValuesMax: [64],
   searchFieldWorkMax: [1_000_000],
-  searchTermsMax: [64],
+  searchPieceBytes: [4],
   searchQueryBytesMax: [4_096],
   searchConditionsMax: [256],
   searchDepthMax: [16],

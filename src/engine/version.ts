@@ -208,6 +208,8 @@ export const introducedIn = {
   indexChanges: 13,
   /** FT.CREATE accepts vectors of the type FLOAT64. */
   doubleVectors: 13,
+  /** FT.DROPINDEX DD deletes documents of any size, and those with infinite vectors or empty coordinates. */
+  lenientDocuments: 13,
 } as const;
 
 /** The highest engine version that this release supports. */

@@ -1,78 +1,95 @@
 import { limits } from "../base/limits.ts";
 import type { Meter } from "../base/meter.ts";
 import type { Document, Values } from "./document.ts";
-import { SearchError } from "./errors.ts";
-import type { Field, Schema } from "./schema.ts";
+import { OversizedError } from "./errors.ts";
+import type { Field, Schema, TextField } from "./schema.ts";
 import { foldCase } from "./text/case.ts";
-import { tagsOf } from "./text/tags.ts";
-import { splitWords } from "./text/words.ts";
-import { readValues } from "./values.ts";
+import { tagPiecesOf, tagsOf } from "./text/tags.ts";
+import { splitWords, wordPiecesOf } from "./text/words.ts";
+import { type DocumentRules, readValues } from "./values.ts";
 import { elementBytesOf } from "./vectors/elements.ts";
 
 /** What an index stores of one document. The arrays are indexed by field ID. */
 export interface Analysis {
   readonly values: readonly (Values | undefined)[];
   /** The words or tags of each indexed field, with repetitions. */
-  readonly tokens: readonly (readonly string[])[];
-  /** The number of words. */
+  readonly tokens: readonly Tokens[];
+  /** The sum of `wordWeightOf` for all words. */
+  readonly length: number;
+  /** Whether the document exceeds a limit. It then has no values. */
+  readonly isOversized: boolean;
+}
+
+interface Tokens extends Iterable<string> {
   readonly length: number;
 }
 
-/** Returns the values of all fields. Throws SearchError if one has the wrong type, or if they are too large together. */
-export function readFields({ fields }: Schema, document: Document, meter: Meter): (Values | undefined)[] {
+/** Returns the values of all fields. Throws like `readValues`, also if they are too large together. */
+export function readFields(
+  { fields }: Schema,
+  document: Document,
+  meter: Meter,
+  rules: DocumentRules = limits,
+): (Values | undefined)[] {
   let bytes = 0;
-  const stepsMax = meter.steps + limits.searchFieldWorkMax;
+  const stepsMax = meter.steps + rules.searchFieldWorkMax;
   return fields.map((field) => {
-    const values = readValues(field, document, meter);
-    if (meter.steps > stepsMax)
-      throw new SearchError("Reading the indexed fields takes too long: split the document");
-    if (values === undefined) return undefined;
-    for (const text of values.texts) bytes += text.length + 1;
-    bytes += values.numbers.length * (field.type === "VECTOR" ? elementBytesOf(field) : bytesPerNumber);
-    if (bytes > limits.searchDocumentBytesMax)
-      throw new SearchError(
-        `The indexed fields exceed ${limits.searchDocumentBytesMax} bytes: split the document`,
-      );
+    const values = readValues(field, document, meter, rules);
+    for (const text of values?.texts ?? none) bytes += text.length + 1;
+    bytes +=
+      (values?.numbers.length ?? 0) * (field.type === "VECTOR" ? elementBytesOf(field) : bytesPerNumber);
+    if (meter.steps > stepsMax || bytes > rules.searchDocumentBytesMax)
+      throw new OversizedError("The indexed fields are too large");
     return values;
   });
 }
 
-/** Splits a document into words and tags. Throws SearchError if it cannot be indexed. */
+/** Splits a document into words and tags. Throws SearchError if a value has the wrong type. */
 export function analyze(schema: Schema, document: Document, meter: Meter): Analysis {
-  const values = readFields(schema, document, meter);
+  let values: Analysis["values"] | undefined;
+  try {
+    values = readFields(schema, document, meter);
+  } catch (error) {
+    if (!(error instanceof OversizedError)) throw error;
+  }
   let length = 0;
-  let count = 0;
   const tokens = schema.fields.map((field) => {
-    const texts = (field.isIndexed && values[field.id]?.texts) || none;
+    const texts = (field.isIndexed && values?.[field.id]?.texts) || none;
     if (texts.length === 0) return none;
-    const found =
-      texts.length === 1
-        ? tokensOf(texts[0]!, field, schema)
-        : texts.flatMap((text) => tokensOf(text, field, schema));
-    if (field.type === "TEXT") for (const word of found) if (word !== "") length++;
-    count += found.length;
+    const found = tokensOf(texts, field, schema);
+    if (field.type === "TEXT") length += found.length * wordWeightOf(field);
     return found;
   });
-  if (count > limits.searchTermsMax && hasTooManyTerms(tokens))
-    throw new SearchError(
-      `The document has more than ${limits.searchTermsMax} different words and tags: split it`,
-    );
-  return { values, tokens, length };
+  return {
+    values: values ?? [],
+    tokens,
+    length: Math.min(length, lengthMax),
+    isOversized: values === undefined,
+  };
 }
 
-function tokensOf(text: string, field: Field, { stopWords }: Schema): string[] {
+/** The tokens of long texts are not kept, but found again for each iteration. */
+function tokensOf(texts: readonly string[], field: Field, schema: Schema): Tokens {
+  if (texts.reduce((bytes, text) => bytes + text.length + 1, 0) <= limits.searchPieceBytes)
+    return texts.length === 1
+      ? split(texts[0]!, field, schema)
+      : texts.flatMap((text) => split(text, field, schema));
+  const iterate = (): IteratorObject<string> =>
+    texts
+      .values()
+      .flatMap((text) => (field.type === "TAG" ? tagPiecesOf(text, field) : wordPiecesOf(text)))
+      .flatMap((piece) => split(piece, field, schema));
+  return { length: iterate().reduce((count) => count + 1, 0), [Symbol.iterator]: iterate };
+}
+
+function split(text: string, field: Field, { stopWords }: Schema): string[] {
   if (field.type === "TAG") return tagsOf(text, field);
   return text === "" && field.indexesEmpty ? [""] : splitWords(text, stopWords);
 }
 
-function hasTooManyTerms(tokens: Analysis["tokens"]): boolean {
-  let left = limits.searchTermsMax;
-  for (const ofField of tokens) {
-    const terms = new Set<string>();
-    for (const token of ofField) if (terms.add(token).size > left) return true;
-    left -= terms.size;
-  }
-  return false;
+/** How often a word counts in scores. Redis counts in integers, so every WEIGHT below 2 is the same. */
+export function wordWeightOf({ weight }: TextField): number {
+  return Math.max(1, Math.floor(weight));
 }
 
 /** The text by which a TEXT or TAG field sorts. */
@@ -83,4 +100,6 @@ export function sortTextOf({ isSortable, isUnnormalized }: Field, values: Values
 
 /** The memory of a number in an index. */
 const bytesPerNumber = 32;
+/** An index stores the length of a document in 32 bits. */
+const lengthMax = 2 ** 31 - 1;
 const none: readonly string[] = [];

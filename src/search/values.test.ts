@@ -57,9 +57,11 @@ test("a number in a hash is parsed as in Redis", () => {
 });
 
 test("a location is a longitude and a latitude on the map", () => {
-  const invalid = ["", "1", "1,", ",1", "1, ", "1,2,3", "x,1", "1,nan", "-180.1,0", "0,-85.06", "181,0"];
+  const invalid = ["", "1", "1, ", "1,2,3", "x,1", "1,nan", "-180.1,0", "0,-85.06", "181,0"];
   checkHash("GEO", [
     ...["13.4,52.5", "13.4, 52.5", "13.4 52.5"].map((text): [string, Expected] => [text, [13.4, 52.5]]),
+    ["1,", [1, 0]],
+    [",1", [0, 1]],
     ["-180,85.05112878", [-180, 85.05112878]],
     ...invalid.map((text): [string, Expected] => [text, /not a valid longitude,latitude pair/]),
   ]);
@@ -70,13 +72,13 @@ test("a location is a longitude and a latitude on the map", () => {
   ]);
 });
 
-test("a vector in a hash has the exact size and finite numbers", () => {
+test("a vector in a hash has the exact size, and any numbers", () => {
   checkHash(vector, [
     [blob(1, -0.5), [1, -0.5]],
     [blob(1, 2).slice(1), /7 bytes instead of 8/],
     [blob(1, 2, 3), /12 bytes instead of 8/],
-    [blob(Number.NaN, 1), /not a finite/],
-    [blob(1, Number.NEGATIVE_INFINITY), /not a finite/],
+    [blob(Number.NaN, 1), [Number.NaN, 1]],
+    [blob(1, Number.NEGATIVE_INFINITY), [1, Number.NEGATIVE_INFINITY]],
   ]);
 });
 
@@ -115,10 +117,8 @@ test("a JSON vector is an array of numbers, and a field may have several", () =>
     ["[[1,2],[3,4,5]]", /3 elements instead of 2/],
     ["[[1,2],3]", /JSON integer/],
     ['"12345678"', /JSON string/],
-    ...["[null,null]", '[1,"2"]', "[1,[2]]", "[1,1e39]"].map((text): [string, Expected] => [
-      text,
-      /not a finite/,
-    ]),
+    ...["[null,null]", '[1,"2"]', "[1,[2]]"].map((text): [string, Expected] => [text, /not a number/]),
+    ["[1,1e39]", [1, Number.POSITIVE_INFINITY]],
   ]);
   checkJson(`$.f[*] ${vector}`, [["[null,[1,2],[3,4]]", [1, 2, 3, 4]]]);
 });

@@ -1,17 +1,17 @@
 import { KvorumError } from "../base/errors.ts";
 import { limits } from "../base/limits.ts";
 import { parseDouble, parseTextDouble } from "../base/math/parse-double.ts";
-import { Meter, type MeterLimits } from "../base/meter.ts";
+import { Meter } from "../base/meter.ts";
 import { copyBytes } from "../base/words.ts";
 import { stepsPerAllocation, stepsPerConversion, stepsPerParsedByte, stepsPerValue } from "../json/costs.ts";
 import { countOf, endOf, isNumber, payloadOf, tags, typeAt } from "../json/node.ts";
 import { numberAt } from "../json/numbers.ts";
 import { Selection } from "../json/path/selection.ts";
 import type { Bytes, Document, JsonDocument, Values } from "./document.ts";
-import { SearchError } from "./errors.ts";
+import { OversizedError, SearchError } from "./errors.ts";
 import type { Field, VectorField } from "./schema.ts";
 import { readComponents } from "./vectors/components.ts";
-import { elementBytesOf, newVectors, type Vectors } from "./vectors/elements.ts";
+import { elementBytesOf, newVectors } from "./vectors/elements.ts";
 
 const longitudeMax = 180;
 /** The latitude limit of the Web Mercator projection, as in GEOADD. */
@@ -21,31 +21,45 @@ const quotedBytesMax = 64;
 /** Steps to throw and catch an error. */
 const stepsPerFailure = 3_000;
 
+/** What makes a key a document. It decides which keys FT.DROPINDEX DD deletes. */
+export interface DocumentRules {
+  readonly searchDocumentBytesMax: number;
+  readonly searchValuesMax: number;
+  readonly searchFieldWorkMax: number;
+  /** Whether a vector must be finite, and a coordinate must not be empty. */
+  readonly isStrict?: true;
+}
+
 const none: readonly never[] = [];
 const idle = new Meter();
 const selection = new Selection();
 
 /**
  * Reads a field of a document. Returns undefined if it is missing or null, and no values for an empty array. Throws
- * SearchError if a value has the wrong type, or the field exceeds a limit.
+ * SearchError if a value has the wrong type, or OversizedError if the field exceeds a limit.
  *
  * The result and the steps that are counted on `meter` decide the results of log entries.
  */
-export function readValues(field: Field, document: Document, meter: Meter = new Meter()): Values | undefined {
+export function readValues(
+  field: Field,
+  document: Document,
+  meter: Meter = new Meter(),
+  rules: DocumentRules = limits,
+): Values | undefined {
   try {
     meter.spend(stepsPerValue);
-    if (document.keyType === "JSON") return readJsonField(field, document, meter);
+    if (document.keyType === "JSON") return readJsonField(field, document, meter, rules);
     const value = document.get(field.identifier);
-    return value && readHashField(field, value, meter);
+    return value && readHashField(field, value, meter, rules);
   } catch (error) {
     meter.spend(stepsPerFailure);
     throw error;
   }
 }
 
-function readHashField(field: Field, { bytes, from, to }: Bytes, meter: Meter): Values {
+function readHashField(field: Field, { bytes, from, to }: Bytes, meter: Meter, rules: DocumentRules): Values {
   const size = to - from;
-  checkSize(field, size);
+  checkSize(field, size, rules);
   meter.spend(size * stepsPerParsedByte);
   switch (field.type) {
     case "TEXT":
@@ -59,49 +73,48 @@ function readHashField(field: Field, { bytes, from, to }: Bytes, meter: Meter): 
       return { texts: none, numbers: [number + 0] };
     }
     case "GEO":
-      return { texts: none, numbers: readLocation(field, bytes, from, to, meter) };
+      return { texts: none, numbers: readLocation(field, bytes, from, to, meter, rules) };
     case "VECTOR": {
       const expected = elementBytesOf(field) * field.dimensions;
       if (size !== expected) throw invalid(field, `the vector has ${size} bytes instead of ${expected}`);
       meter.spend(stepsPerAllocation);
       const numbers = newVectors(field, field.dimensions);
       copyBytes(bytes, from, to, new Uint8Array(numbers.buffer), 0);
-      return finiteVectors(field, numbers);
+      if (rules.isStrict && !numbers.every(Number.isFinite)) throw invalid(field, "the vector is not finite");
+      return { texts: none, numbers };
     }
   }
 }
 
 /** Reads the matches of a field's path under a meter of their own, so that the caller's work does not affect the result. */
-function readJsonField(field: Field, document: JsonDocument, total: Meter): Values | undefined {
-  const meter = new Meter(fieldLimits());
+function readJsonField(
+  field: Field,
+  document: JsonDocument,
+  total: Meter,
+  rules: DocumentRules,
+): Values | undefined {
+  const meter = new Meter({
+    steps: rules.searchFieldWorkMax,
+    matches: rules.searchValuesMax,
+    documentBytes: 0,
+    outputBytes: 0,
+  });
   selection.reset(meter);
   try {
     const nodes = selectNodes(field, document, meter);
     if (nodes === undefined) return undefined;
     return field.type === "VECTOR"
-      ? readVectors(field, document.bytes, nodes, meter)
-      : readScalars(field, document.bytes, nodes, meter);
+      ? readVectors(field, document.bytes, nodes, meter, rules)
+      : readScalars(field, document.bytes, nodes, meter, rules);
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
-    throw invalid(
-      field,
-      error.code === "TOO_LARGE"
-        ? `the path selects more than ${limits.searchValuesMax} values, or takes too long: use several keys`
-        : error.message,
-    );
+    if (error.code !== "TOO_LARGE") throw invalid(field, error.message);
+    const reason = `the path selects more than ${rules.searchValuesMax} values, or takes too long`;
+    throw invalid(field, reason, OversizedError);
   } finally {
     selection.reset(idle);
     total.spend(meter.steps);
   }
-}
-
-function fieldLimits(): MeterLimits {
-  return {
-    steps: limits.searchFieldWorkMax,
-    matches: limits.searchValuesMax,
-    documentBytes: 0,
-    outputBytes: 0,
-  };
 }
 
 /** Returns the offsets of a field's values other than null, or undefined if the path matches nothing but null. */
@@ -130,7 +143,13 @@ function isList(field: Field, bytes: Buffer, at: number): boolean {
   return field.type !== "VECTOR" || (first < endOf(bytes, at) && typeAt(bytes, first) === "array");
 }
 
-function readScalars(field: Field, bytes: Buffer, nodes: readonly number[], meter: Meter): Values {
+function readScalars(
+  field: Field,
+  bytes: Buffer,
+  nodes: readonly number[],
+  meter: Meter,
+  rules: DocumentRules,
+): Values {
   const texts: string[] = [];
   const numbers: number[] = [];
   let size = 0;
@@ -142,16 +161,22 @@ function readScalars(field: Field, bytes: Buffer, nodes: readonly number[], mete
       const from = payloadOf(bytes, at);
       const to = endOf(bytes, at);
       size += to - from;
-      checkSize(field, size);
+      checkSize(field, size, rules);
       meter.spend(stepsPerValue + (to - from) * stepsPerParsedByte);
-      if (field.type === "GEO") numbers.push(...readLocation(field, bytes, from, to, meter));
+      if (field.type === "GEO") numbers.push(...readLocation(field, bytes, from, to, meter, rules));
       else texts.push(bytes.toString("latin1", from, to));
     } else throw wrongType(field, bytes, at);
   }
   return { texts, numbers };
 }
 
-function readVectors(field: VectorField, bytes: Buffer, nodes: readonly number[], meter: Meter): Values {
+function readVectors(
+  field: VectorField,
+  bytes: Buffer,
+  nodes: readonly number[],
+  meter: Meter,
+  rules: DocumentRules,
+): Values {
   const { dimensions } = field;
   for (const at of nodes) {
     if (typeAt(bytes, at) !== "array") throw wrongType(field, bytes, at);
@@ -162,33 +187,34 @@ function readVectors(field: VectorField, bytes: Buffer, nodes: readonly number[]
   meter.spend(stepsPerAllocation + nodes.length * dimensions * stepsPerValue);
   const numbers = newVectors(field, nodes.length * dimensions);
   for (const [i, at] of nodes.entries()) readComponents(bytes, at, numbers, i * dimensions, meter);
-  return finiteVectors(field, numbers);
-}
-
-function finiteVectors(field: VectorField, numbers: Vectors): Values {
   for (let i = 0; i < numbers.length; i++)
-    if (!Number.isFinite(numbers[i]))
-      throw invalid(field, `the vector has an element that is not a finite ${field.elementType} number`);
+    if (rules.isStrict ? !Number.isFinite(numbers[i]) : Number.isNaN(numbers[i]))
+      throw invalid(field, "the vector has an element that is not a number");
   return { texts: none, numbers };
 }
 
-/** Parses a longitude and a latitude, which a comma or a space separates. */
-function readLocation(field: Field, bytes: Buffer, from: number, to: number, meter: Meter): [number, number] {
+/** Parses a longitude and a latitude, which a comma or a space separates. As in Redis, an empty one is 0. */
+function readLocation(
+  field: Field,
+  bytes: Buffer,
+  from: number,
+  to: number,
+  meter: Meter,
+  rules: DocumentRules,
+): [number, number] {
   meter.spend(2 * stepsPerConversion);
   let middle = from;
   while (middle < to && bytes[middle] !== 0x2c && bytes[middle] !== 0x20) middle++;
-  const longitude = parseDouble(bytes, from, middle) ?? Number.NaN;
-  const latitude = (middle + 1 < to ? parseTextDouble(bytes, middle + 1, to) : undefined) ?? Number.NaN;
+  const empty = rules.isStrict || middle === to ? Number.NaN : 0;
+  const longitude = from < middle ? (parseDouble(bytes, from, middle) ?? Number.NaN) : empty;
+  const latitude = middle + 1 < to ? (parseTextDouble(bytes, middle + 1, to) ?? Number.NaN) : empty;
   if (Math.abs(longitude) <= longitudeMax && Math.abs(latitude) <= latitudeMax) return [longitude, latitude];
   throw invalid(field, `${quote(bytes, from, to)} is not a valid longitude,latitude pair`);
 }
 
-function checkSize(field: Field, size: number): void {
-  if (size > limits.searchDocumentBytesMax)
-    throw invalid(
-      field,
-      `an indexed field may have ${limits.searchDocumentBytesMax} bytes: use several keys`,
-    );
+function checkSize(field: Field, size: number, { searchDocumentBytesMax }: DocumentRules): void {
+  if (size > searchDocumentBytesMax)
+    throw invalid(field, `an indexed field may have ${searchDocumentBytesMax} bytes`, OversizedError);
 }
 
 function quote(bytes: Buffer, from: number, to: number): string {
@@ -202,8 +228,8 @@ function wrongType(field: Field, bytes: Buffer, at: number): SearchError {
 }
 
 /** Creates the error without calling its constructor, whose stack trace would cost more than indexing a document. */
-function invalid(field: Field, reason: string): SearchError {
-  const error: SearchError = Object.create(SearchError.prototype);
+function invalid(field: Field, reason: string, type: typeof SearchError = SearchError): SearchError {
+  const error: SearchError = Object.create(type.prototype);
   error.message = `Invalid value in the ${field.type} field \`${field.name}\`: ${reason}`;
   return error;
 }

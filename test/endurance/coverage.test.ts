@@ -25,7 +25,7 @@ const unfillable: Readonly<Record<string, string>> = {
   "Bounds one definition or document of a search index, or one query": `
     searchDefinitionBytesMax searchFieldsMax searchPrefixesMax searchDimensionsMax searchQueryBytesMax
     searchConditionsMax searchReturnedMax searchResultsMax searchNameBytesMax searchDocumentBytesMax
-    searchValuesMax searchTermsMax searchHeapBytesMax aggregationArgumentsMax aggregationSortKeysMax`,
+    searchValuesMax searchHeapBytesMax aggregationArgumentsMax aggregationSortKeysMax`,
   "Bounds one record, frame, batch or file": `
     batchBytesMax snapshotFrameBytesMax logPayloadBytesMax logSegmentBytesMax logGroupBytesMax logGroupPartsMax
     logCopyBytesMax smallFileBytesMax archiveFileEntriesMax s3PartsMax stsMessageBytesMax appendBytesMax

@@ -37,17 +37,16 @@ export const searchLimits = {
   // Documents
 
   /**
-   * Maximum size of the indexed values of a document, enough for a long book. Its words take up to 12 times as
-   * much of the heap while they are indexed. This and the next two limits decide which keys FT.DROPINDEX DD deletes, so a
-   * change needs a new engine version.
+   * Maximum size of the indexed values of a document, which is twice the largest value. A larger one makes the queries of its
+   * index fail. This and the next two limits decide the work of FT.DROPINDEX DD, so a change needs a new engine version.
    */
-  searchDocumentBytesMax: 8_388_608, // 8 MiB
+  searchDocumentBytesMax: 134_217_728, // 128 MiB
   /** Maximum number of values in one indexed field of a JSON document. Each is a JavaScript value while it is indexed. */
-  searchValuesMax: 1_000_000,
-  /** Maximum steps to read one indexed field of a document, and all of them together. It is enough for vectors with 10 million numbers. */
-  searchFieldWorkMax: 500_000_000,
-  /** Maximum number of different words and tags in a document, ten times those of a long book. New ones take up to 30 MiB. */
-  searchTermsMax: 250_000,
+  searchValuesMax: 2_000_000,
+  /** Maximum steps to read one indexed field of a document, and all of them together. It is enough for the maximum size. */
+  searchFieldWorkMax: 2_000_000_000,
+  /** The size of the pieces in which a longer text is split into words or tags, which take up to 12 times as much heap. */
+  searchPieceBytes: 262_144, // 256 KiB
   /** Steps (engine/costs.ts) of indexing with each log entry and each slice of a query or a tick. Code that V8 has not optimized yet needs up to 10 ms for them. */
   indexStepsPerSlice: 125_000,
   /** The time of each tick of 10 ms in which an index that is behind catches up. */

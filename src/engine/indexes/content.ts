@@ -2,7 +2,7 @@ import { limits } from "../../base/limits.ts";
 import { type Analysis, sortTextOf } from "../../search/analysis.ts";
 import type { Values } from "../../search/document.ts";
 import { cellOf } from "../../search/evaluation/locations.ts";
-import { spaceOf, spaces } from "../../search/evaluation/reader.ts";
+import { oversizedTerm, spaceOf, spaces } from "../../search/evaluation/reader.ts";
 import type { Field, Schema } from "../../search/schema.ts";
 import { storedVectors } from "../../search/vectors/distance.ts";
 import { elementBytesOf, type Vectors } from "../../search/vectors/elements.ts";
@@ -128,8 +128,9 @@ export class Content {
     this.entryCount += sign * this.documents.entryCountOf(id);
   }
 
-  #collectTerms({ values, tokens }: Analysis): void {
+  #collectTerms({ values, tokens, isOversized }: Analysis): void {
     const { terms } = this;
+    if (isOversized) list.add(terms.intern(spaces.missing, oversizedTerm), 0);
     for (const field of this.#fields) {
       const { id } = field;
       if (field.indexesMissing && values[id] === undefined)

@@ -105,7 +105,7 @@ export class Documents {
     return revision < 0 ? -1 - revision : revision;
   }
 
-  /** The number of words, or `failed`. */
+  /** The weighted number of words, or `failed`. */
   lengthOf(id: number): number {
     return this.#header(id, lengthAt);
   }

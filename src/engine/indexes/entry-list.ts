@@ -4,37 +4,34 @@ import { countBits, entryWords, occurrencesAt } from "./documents.ts";
 export class EntryList {
   /** The entries after `finish`, without their positions. */
   entries: Int32Array = new Int32Array(retained * entryWords);
-  /** Each occurrence as one number that sorts by term and field. */
+  /** Each occurrence as one number that sorts by term and field. Its lowest digit in base `repeatsMax` counts repetitions. */
   #occurrences = new Float64Array(retained);
   #count = 0;
 
   add(term: number, field: number): void {
-    if (this.#count === this.#occurrences.length) {
-      const larger = new Float64Array(2 * this.#count);
-      larger.set(this.#occurrences);
-      this.#occurrences = larger;
-    }
-    this.#occurrences[this.#count++] = term * fieldIds + field;
+    if (this.#count === this.#occurrences.length) this.#makeRoom();
+    this.#occurrences[this.#count++] = (term * fieldIds + field) * repeatsMax + 1;
   }
 
   /** Fills `entries`, and returns their number. */
   finish(): number {
-    const sorted = this.#occurrences;
-    sort(sorted, this.#count);
-    let count = 0;
-    for (let i = 0; i < this.#count; i++) if (i === 0 || sorted[i] !== sorted[i - 1]) count++;
-    if (count * entryWords > this.entries.length) this.entries = new Int32Array(count * entryWords);
+    this.#merge();
+    const merged = this.#occurrences;
+    if (this.#count * entryWords > this.entries.length)
+      this.entries = new Int32Array(this.#count * entryWords);
     const { entries } = this;
-    for (let i = 0, at = 0; i < this.#count; at += entryWords) {
-      const start = i;
-      const occurrence = sorted[start]!;
-      while (i < this.#count && sorted[i] === occurrence) i++;
-      const term = Math.floor(occurrence / fieldIds);
+    let at = 0;
+    for (let i = 0; i < this.#count; at += entryWords) {
+      const place = Math.floor(merged[i]! / repeatsMax);
+      let repeats = 0;
+      for (; i < this.#count && merged[i]! < (place + 1) * repeatsMax; i++)
+        repeats += merged[i]! - place * repeatsMax;
+      const term = Math.floor(place / fieldIds);
       entries[at] = term;
       entries[at + occurrencesAt] =
-        ((occurrence - term * fieldIds) << countBits) | Math.min(i - start, (1 << countBits) - 1);
+        ((place - term * fieldIds) << countBits) | Math.min(repeats, (1 << countBits) - 1);
     }
-    return count;
+    return at / entryWords;
   }
 
   /** Empties the list, and releases the memory that a large document has needed. */
@@ -43,6 +40,33 @@ export class EntryList {
     if (this.#occurrences.length === retained) return;
     this.#occurrences = new Float64Array(retained);
     this.entries = new Int32Array(retained * entryWords);
+  }
+
+  /** Merges a long list before it grows, so that the memory follows the number of different terms. */
+  #makeRoom(): void {
+    const { length } = this.#occurrences;
+    if (length >= mergedMin) this.#merge();
+    if (this.#count <= length / 2) return;
+    const larger = new Float64Array(2 * length);
+    larger.set(this.#occurrences);
+    this.#occurrences = larger;
+  }
+
+  /** Sorts the occurrences, and combines equal ones as far as their repetitions fit. */
+  #merge(): void {
+    const sorted = this.#occurrences;
+    sort(sorted, this.#count);
+    let count = 0;
+    for (let i = 0, base = -1; i < this.#count; i++) {
+      const occurrence = sorted[i]!;
+      if (count > 0 && sorted[count - 1]! - base + (occurrence - base) < repeatsMax)
+        sorted[count - 1]! += occurrence - base;
+      else {
+        base = Math.floor(occurrence / repeatsMax) * repeatsMax;
+        sorted[count++] = occurrence;
+      }
+    }
+    this.#count = count;
   }
 }
 
@@ -61,5 +85,8 @@ function sort(numbers: Float64Array, count: number): void {
 
 /** The number of field IDs that fit beside the number of occurrences. */
 const fieldIds = 2 ** (32 - countBits);
+/** The factor that is left of the 53 bits of a double, beside those of a term and a field. */
+const repeatsMax = 2 ** 11;
+const mergedMin = 65_536;
 const retained = 1_024;
 const insertionSortMax = 48;

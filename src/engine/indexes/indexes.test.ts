@@ -252,26 +252,26 @@ test("the number of indexes, their names and the heap of their definitions are l
   assert.equal(create("c"), "OK");
 });
 
-test("a document that exceeds the limit of size, terms or work is not indexed", () => {
-  using _ = lowerLimits({ searchDocumentBytesMax: 20, searchTermsMax: 3, searchFieldWorkMax: 1_000 });
+test("queries fail while a document exceeds the limit of size, values or work, and DD deletes it", () => {
+  using _ = lowerLimits({ searchDocumentBytesMax: 20, searchValuesMax: 3, searchFieldWorkMax: 1_000 });
+  const incomplete = /^-TOO_LARGE the index is incomplete, because the key `k` has/;
   create("i", "SCHEMA t TEXT u TEXT");
-  const isIndexed = (t: string, u: string): boolean => {
-    c.run("HSET", "k", "t", t, "u", u);
-    return count() === "1";
+  const search = (t: number, u: number): string => {
+    c.run("HSET", "k", "t", "x".repeat(t), "u", "y".repeat(u));
+    return c.run("FT.SEARCH", "i", "*", "NOCONTENT");
   };
-  assert.deepEqual(
-    [9, 10].map((size) => isIndexed("x".repeat(9), "y".repeat(size))),
-    [true, false],
-  );
-  assert.deepEqual(
-    ["y z y z", "y z w"].map((words) => isIndexed("x x", words)),
-    [true, false],
-  );
+  assert.match(search(9, 10), incomplete);
+  assert.match(search(21, 0), incomplete);
+  assert.equal(search(9, 9), '[1, "k"]');
   using _larger = lowerLimits({ searchDocumentBytesMax: 1_000 });
-  assert.deepEqual(
-    [100, 200].map((size) => isIndexed("x".repeat(100), "y".repeat(size))),
-    [true, false],
-  );
+  assert.equal(search(100, 100), '[1, "k"]');
+  assert.match(search(100, 200), incomplete);
+  assert.deepEqual([c.run("FT.DROPINDEX", "i", "DD"), c.run("EXISTS", "k")], ["OK", "0"]);
+  create("i", "ON JSON SCHEMA $[*] AS t TAG");
+  c.run("JSON.SET", "k", "$", "[true,true,true,true]");
+  assert.match(c.run("FT.TAGVALS", "i", "t"), incomplete);
+  c.run("JSON.ARRPOP", "k");
+  assert.equal(count(), "1");
 });
 
 test("the heap and the work of a query are limited", () => {

@@ -1,12 +1,14 @@
 import type { Context, Steps } from "../evaluation/context.ts";
 import type { Compare } from "../evaluation/sorting.ts";
-import type { Distance, Location, Request } from "../query.ts";
+import type { Distance, Location, Request, Scorer } from "../query.ts";
 import type { Field } from "../schema.ts";
 import type { Expression } from "./expressions.ts";
 import type { Column, Row, RowWork, SortKey, Value } from "./rows.ts";
 
 /** The arguments of FT.AGGREGATE, resolved for one schema. */
-export interface Aggregation extends Pick<Request, "query" | "nearest" | "scorer"> {
+export interface Aggregation extends Pick<Request, "query" | "nearest"> {
+  /** Undefined without ADDSCORES. */
+  readonly scorer: Scorer | undefined;
   /** Every stage but the last ends with a grouping. */
   readonly stages: readonly Stage[];
   readonly columns: readonly Column[];

@@ -41,7 +41,7 @@ export function parseAggregation(words: readonly string[], schema: Schema): Aggr
   const { context, ...selection } = options.parseQuery(text, schema);
   const builder = new Builder(new Scope({ schema, query: context }, addsScores));
   for (const clause of clauses) clause(builder);
-  return { ...selection, ...builder.finish(), cursor };
+  return { ...selection, scorer: addsScores ? selection.scorer : undefined, ...builder.finish(), cursor };
 }
 
 function readClause(option: string, args: SearchArguments): Clause | undefined {

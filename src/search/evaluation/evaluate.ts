@@ -1,20 +1,24 @@
 import { sortTextOf } from "../analysis.ts";
 import type { Hit, Results } from "../document.ts";
-import type { Distance, Request, Sort } from "../query.ts";
+import type { Distance, Request, Scorer, Sort } from "../query.ts";
 import type { Schema } from "../schema.ts";
 import { readValues } from "../values.ts";
 import { forEachScore } from "./condition.ts";
 import { type Context, type Steps, stepsPerCandidate, stepsPerDocument } from "./context.ts";
 import { measuring, Planner } from "./plan.ts";
 import { Ranking, type RankValue } from "./ranking.ts";
+import { formulaOf, hasWords } from "./scores.ts";
 
 /** Finds, orders and pages the matches of a request. Throws what the context throws above its limits. */
 export function* evaluate(context: Context, schema: Schema, request: Request): Steps<Results> {
-  const { sort, offset, limit } = request;
+  const { query, nearest, sort, offset, limit } = request;
+  // A query that only filters keeps the order of modification, unless it asks for scores.
+  const isRanked = sort === undefined && nearest === undefined && hasWords(query);
+  const scorer = limit > 0 && (isRanked || request.withScores) ? request.scorer : undefined;
   const ranking = new Ranking(context, offset + limit, sort?.isDescending === true);
   const sortValueOf = sort && sortValuesOf(context, sort.by);
   let total = 0;
-  yield* forEachMatch(context, schema, request, (id, score, distance) => {
+  yield* forEachMatch(context, schema, { query, nearest, scorer }, (id, score, distance) => {
     total++;
     if (limit > 0) ranking.add(id, score, sortValueOf === undefined ? (distance ?? -score) : sortValueOf(id));
   });
@@ -30,17 +34,24 @@ export function* evaluate(context: Context, schema: Schema, request: Request): S
   return { total, hits };
 }
 
-/** Visits the matches of a query in no particular order, or its nearest neighbors by distance. */
+/** Visits the matches of a query in no particular order, or its nearest neighbors by distance. Without a scorer, all scores are 0. */
 export function* forEachMatch(
   context: Context,
   schema: Schema,
-  { query, nearest }: Pick<Request, "query" | "nearest">,
+  { query, nearest, scorer }: Pick<Request, "query" | "nearest"> & { readonly scorer: Scorer | undefined },
   visit: (id: number, score: number, distance: number | undefined) => void,
 ): Steps {
-  const condition = new Planner(context, schema).conditionOf(query);
-  const scaled = (score: number): number => score * schema.score || 0;
+  // KNN without a filter has no score.
+  const formula = formulaOf(
+    context,
+    schema,
+    nearest !== undefined && query.kind === "all" ? undefined : scorer,
+  );
+  const condition = new Planner(context, schema, formula).conditionOf(query);
   if (nearest === undefined) {
-    yield* forEachScore(context, condition, (id, score) => visit(id, scaled(score), undefined));
+    yield* forEachScore(context, condition, (id, score) =>
+      visit(id, formula.ofDocument(id, score), undefined),
+    );
     return;
   }
   const distanceOf = measuring(context, nearest.distance);
@@ -51,7 +62,7 @@ export function* forEachMatch(
   });
   for (const { id, score, value } of yield* neighbors.sorted()) {
     context.meter.spend(stepsPerCandidate);
-    visit(id, scaled(score), value as number);
+    visit(id, formula.ofDocument(id, score), value as number);
     if (context.isDue()) yield;
   }
 }

@@ -1,7 +1,8 @@
+import { limits } from "../../base/limits.ts";
 import type { Circle, Distance, Pattern, Query } from "../query.ts";
 import type { Field, Schema, TagField, TextField } from "../schema.ts";
 import { stemOf } from "../text/stem.ts";
-import { splitWords } from "../text/words.ts";
+import { splitWords, wordPiecesOf } from "../text/words.ts";
 import { readValues } from "../values.ts";
 import { distanceFrom } from "../vectors/distance.ts";
 import { elementBytesOf } from "../vectors/elements.ts";
@@ -10,7 +11,8 @@ import { type Context, stepsPerDocument, stepsPerTest, stepsPerTextByte } from "
 import { cellsCovering, isInCircle } from "./locations.ts";
 import { allOf, anyOf, Refined, Scan } from "./operators.ts";
 import { RangeCondition } from "./ranges.ts";
-import { spaceOf, spaces, type Weights } from "./reader.ts";
+import { spaceOf, spaces } from "./reader.ts";
+import { type Formula, type TextWeights, unscored, weightsOf } from "./scores.ts";
 import { PatternCondition, type Scope, TermCondition } from "./terms.ts";
 
 /** Turns the parts of one query into conditions on an index. */
@@ -18,9 +20,12 @@ export class Planner {
   readonly #context: Context;
   readonly #schema: Schema;
   /** Many words of a query usually share one list of fields. */
-  readonly #weights = new Map<readonly TextField[], readonly [all: Weights, stemmed: Weights]>();
+  readonly #weights = new Map<readonly TextField[], TextWeights>();
+  readonly #formula: Formula;
+  #textFields: readonly TextField[] | undefined;
 
-  constructor(context: Context, schema: Schema) {
+  constructor(context: Context, schema: Schema, formula: Formula) {
+    this.#formula = formula;
     this.#context = context;
     this.#schema = schema;
   }
@@ -29,7 +34,7 @@ export class Planner {
     const context = this.#context;
     switch (query.kind) {
       case "all":
-        return new Scan(context, () => 0);
+        return new Scan(context, (id) => this.#formula.ofTerm(id, 1, 1));
       case "none":
         return anyOf(context, []);
       case "and":
@@ -45,22 +50,34 @@ export class Planner {
         return new Scan(context, (id) => Math.max(operand.score(id), 0), operand);
       }
       case "weight":
-        return new Refined(this.conditionOf(query.operand), (_, score) => score * query.weight || 0);
+        return query.operand.kind === "stem"
+          ? this.#stem(query.operand.fields, query.operand.word, query.weight)
+          : weighted(this.conditionOf(query.operand), query.weight);
       case "word":
-        return this.#terms(this.#wordScope(query.fields), [query.pattern]);
+        return this.#terms(this.#textScope(query.fields, "words"), [query.pattern]);
       case "stem":
-        return this.#stem(query.fields, query.word);
+        return this.#stem(query.fields, query.word, 1);
       case "phrase":
         return this.#phrase(query.fields, query.words);
       case "tag":
-        return this.#terms(scopeOf(query.field, spaceOf(query.field)), [query.pattern]);
+        return this.#terms(scopeOf(query.field, spaceOf(query.field), this.#formula), [query.pattern]);
       case "missing":
-        return new TermCondition(context, scopeOf(query.field, spaces.missing), String(query.field.id));
+        return new TermCondition(
+          context,
+          scopeOf(query.field, spaces.missing, unscored),
+          String(query.field.id),
+        );
       case "range":
-        return new RangeCondition(context, query.field, [[query.min, query.max]], (view, at) => {
-          const number = view.getFloat64(at, true);
-          return number >= query.min && number <= query.max;
-        });
+        return new RangeCondition(
+          context,
+          query.field,
+          [[query.min, query.max]],
+          this.#formula.ofNumber,
+          (view, at) => {
+            const number = view.getFloat64(at, true);
+            return number >= query.min && number <= query.max;
+          },
+        );
       case "circle":
         return this.#circle(query);
       case "near": {
@@ -81,17 +98,18 @@ export class Planner {
     );
   }
 
-  /** The tags of one field become one condition, so that testing a document does not take longer with their number. */
+  /** The exact tags of one field become one condition, so that testing a document does not take longer with their number. */
   #union(operands: readonly Query[]): Condition {
     const conditions: Condition[] = [];
     const tags = new Map<TagField, Pattern[]>();
     for (const operand of operands) {
-      if (operand.kind !== "tag") conditions.push(this.conditionOf(operand));
+      if (operand.kind !== "tag" || operand.pattern.match !== "exact")
+        conditions.push(this.conditionOf(operand));
       else if (tags.has(operand.field)) tags.get(operand.field)!.push(operand.pattern);
       else tags.set(operand.field, [operand.pattern]);
     }
     for (const [field, patterns] of tags)
-      conditions.push(this.#terms(scopeOf(field, spaceOf(field)), patterns));
+      conditions.push(this.#terms(scopeOf(field, spaceOf(field), this.#formula), patterns));
     return anyOf(this.#context, conditions);
   }
 
@@ -101,29 +119,27 @@ export class Planner {
       : new PatternCondition(this.#context, scope, patterns);
   }
 
-  #stem(fields: readonly TextField[], word: string): Condition {
+  /** As in Redis, the weight of a single word does not apply to the terms of its stem. */
+  #stem(fields: readonly TextField[], word: string, weight: number): Condition {
     const context = this.#context;
-    const [, weights] = this.#weightsOf(fields);
-    const terms = [new TermCondition(context, this.#wordScope(fields), word)];
-    if (weights.size > 0) {
+    const [words, stems] = [this.#textScope(fields, "words"), this.#textScope(fields, "stems")];
+    const exact = new TermCondition(context, words, word);
+    const terms: TermCondition[] = [];
+    if (stems.weights.size > 0) {
       const stem = stemOf(word);
-      terms.push(new TermCondition(context, { space: spaces.stems, weights }, stem));
-      if (stem !== word) terms.push(new TermCondition(context, { space: spaces.words, weights }, stem));
+      terms.push(new TermCondition(context, stems, stem));
+      if (stem !== word) terms.push(new TermCondition(context, { ...words, weights: stems.weights }, stem));
     }
-    return anyOf(
-      context,
-      terms.filter((term) => term.count > 0),
-    );
+    const found: Condition[] = terms.filter((term) => term.count > 0);
+    return anyOf(context, exact.count > 0 ? [weighted(exact, weight), ...found] : found);
   }
 
   /** The index has no positions, so each document with all the words is read. */
   #phrase(fields: readonly TextField[], words: readonly string[]): Condition {
     const { index, meter } = this.#context;
-    const scope = this.#wordScope(fields);
+    const scope = this.#textScope(fields, "words");
     const terms = words.map((word) => new TermCondition(this.#context, scope, word));
-    const hasPhrase = (text: string): boolean => {
-      meter.spend(text.length * stepsPerTextByte);
-      const all = splitWords(text, this.#schema.stopWords);
+    const isIn = (all: readonly string[]): boolean => {
       for (let start = 0; start + words.length <= all.length; start++) {
         let equal = 0;
         while (equal < words.length && all[start + equal] === words[equal]) equal++;
@@ -131,6 +147,16 @@ export class Planner {
         if (equal > 0) meter.spend(equal * stepsPerTest);
       }
       return false;
+    };
+    const hasPhrase = (text: string): boolean => {
+      meter.spend(text.length * stepsPerTextByte);
+      const { stopWords } = this.#schema;
+      if (text.length <= limits.searchPieceBytes) return isIn(splitWords(text, stopWords));
+      let all: string[] = [];
+      return wordPiecesOf(text).some((piece) => {
+        all = all.slice(-words.length).concat(splitWords(piece, stopWords));
+        return isIn(all);
+      });
     };
     return new Refined(allOf(this.#context, terms), (id, score) => {
       meter.spend(stepsPerDocument);
@@ -142,24 +168,33 @@ export class Planner {
   }
 
   #circle(circle: Circle): Condition {
-    return new RangeCondition(this.#context, circle.field, cellsCovering(circle), (view, at) => {
-      this.#context.meter.spend(stepsPerLocation);
-      return isInCircle(circle, view.getFloat64(at, true), view.getFloat64(at + 8, true));
-    });
+    return new RangeCondition(
+      this.#context,
+      circle.field,
+      cellsCovering(circle),
+      this.#formula.ofNumber,
+      (view, at) => {
+        this.#context.meter.spend(stepsPerLocation);
+        return isInCircle(circle, view.getFloat64(at, true), view.getFloat64(at + 8, true));
+      },
+    );
   }
 
-  #wordScope(fields: readonly TextField[]): Scope {
-    return { space: spaces.words, weights: this.#weightsOf(fields)[0] };
+  #textScope(fields: readonly TextField[], kind: keyof TextWeights): Scope {
+    this.#textFields ??= this.#schema.fields.filter(
+      (field): field is TextField => field.type === "TEXT" && field.isIndexed,
+    );
+    const weights = this.#weightsOf(fields)[kind];
+    const counted =
+      fields.length === this.#textFields.length ? weights : this.#weightsOf(this.#textFields)[kind];
+    return { space: spaces[kind], weights, counted, formula: this.#formula };
   }
 
-  #weightsOf(fields: readonly TextField[]): readonly [all: Weights, stemmed: Weights] {
-    let weights = this.#weights.get(fields);
-    if (weights === undefined) {
+  #weightsOf(fields: readonly TextField[]): TextWeights {
+    return this.#weights.getOrInsertComputed(fields, () => {
       this.#context.hold(fields.length * weightBytes);
-      weights = [weightsOf(fields), weightsOf(fields.filter(({ isStemmed }) => isStemmed))];
-      this.#weights.set(fields, weights);
-    }
-    return weights;
+      return weightsOf(fields);
+    });
   }
 }
 
@@ -179,14 +214,12 @@ export function measuring({ index, meter }: Context, distance: Distance): (id: n
   };
 }
 
-function scopeOf({ id }: Field, space: number): Scope {
-  return { space, weights: new Map<number, number>().set(id, 1) };
+function weighted(condition: Condition, weight: number): Condition {
+  return weight === 1 ? condition : new Refined(condition, (_, score) => score * weight || 0);
 }
 
-function weightsOf(fields: readonly TextField[]): Weights {
-  const weights = new Map<number, number>();
-  for (const { id, weight } of fields) weights.set(id, weight);
-  return weights;
+function scopeOf({ id }: Field, space: number, formula: Formula): Scope {
+  return { space, weights: new Map<number, number>().set(id, 1), counted: undefined, formula };
 }
 
 const stepsPerLocation = 100;

@@ -11,16 +11,18 @@ export class RangeCondition implements Condition {
   readonly #context: Context;
   readonly #field: Field;
   readonly #ranges: readonly Range[];
+  readonly #score: number;
   readonly #test: Test;
   readonly #count: number;
 
   /** `ranges` cover all matches. */
-  constructor(context: Context, field: Field, ranges: readonly Range[], test: Test) {
+  constructor(context: Context, field: Field, ranges: readonly Range[], score: number, test: Test) {
     context.meter.spend(ranges.length * 4 * stepsPerTerm);
     context.hold(ranges.length * rangeBytes);
     this.#context = context;
     this.#field = field;
     this.#ranges = ranges;
+    this.#score = score;
     this.#test = test;
     this.#count = ranges.reduce((sum, [min, max]) => sum + context.index.countInRange(field, min, max), 0);
   }
@@ -46,7 +48,8 @@ export class RangeCondition implements Condition {
     if (stored === undefined) return noMatch;
     meter.spend(stored.to - stored.from);
     const valueBytes = this.#field.type === "GEO" ? 16 : 8;
-    for (let at = stored.from; at < stored.to; at += valueBytes) if (this.#test(stored.view, at)) return 0;
+    for (let at = stored.from; at < stored.to; at += valueBytes)
+      if (this.#test(stored.view, at)) return this.#score;
     return noMatch;
   }
 }

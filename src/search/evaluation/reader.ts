@@ -9,7 +9,7 @@ export interface IndexReader {
   readonly documentCount: number;
   /** An exclusive upper bound of the document IDs. */
   readonly idLimit: number;
-  /** The number of words in all documents. */
+  /** The sum of `lengthOf` for all documents. */
   readonly totalLength: number;
   /** Whether an ID is that of a document. The methods that list documents may visit other IDs too. */
   has(id: number): boolean;
@@ -61,6 +61,9 @@ export interface Stored extends Bytes {
 
 /** The namespaces of terms. A term in `missing` is the ID of a field that has no value. `deadlines` has only numbers. */
 export const spaces = { words: 0, stems: 1, missing: 2, deadlines: 3 } as const;
+
+/** The term in `spaces.missing` of a document that exceeds a limit. */
+export const oversizedTerm = "oversized";
 
 /** The namespace of a field's tags or numbers. */
 export function spaceOf({ id }: Field): number {

@@ -2,12 +2,17 @@ import type { Pattern } from "../query.ts";
 import { matcherOf } from "../text/patterns.ts";
 import { type Condition, known, noMatch } from "./condition.ts";
 import { type Context, type Steps, stepsPerTerm, stepsPerTest } from "./context.ts";
-import { spaces, type Visit, type Weights } from "./reader.ts";
+import type { Visit, Weights } from "./reader.ts";
+import { type Formula, unscored } from "./scores.ts";
 
 /** Where a condition looks for terms. */
 export interface Scope {
   readonly space: number;
+  /** The queried fields. */
   readonly weights: Weights;
+  /** The fields whose occurrences count once a queried field has the term. It is undefined if the term counts once. */
+  readonly counted: Weights | undefined;
+  readonly formula: Formula;
 }
 
 /** Matches the documents that have one term. */
@@ -15,17 +20,17 @@ export class TermCondition implements Condition {
   /** The number of documents that have the term in any field. */
   readonly count: number;
   readonly #context: Context;
-  readonly #weights: Weights;
+  readonly #scope: Scope;
   readonly #term: number;
   readonly #rarity: number;
 
-  constructor(context: Context, { space, weights }: Scope, text: string) {
+  constructor(context: Context, scope: Scope, text: string) {
     context.meter.spend(stepsPerTerm + text.length);
     this.#context = context;
-    this.#weights = weights;
-    this.#term = context.index.findTerm(space, text);
+    this.#scope = scope;
+    this.#term = context.index.findTerm(scope.space, text);
     this.count = this.#term === 0 ? 0 : context.index.countWith(this.#term);
-    this.#rarity = rarityOf(context, space, this.count);
+    this.#rarity = scope.formula.rarityOf(this.count);
   }
 
   estimate(): Steps<number> {
@@ -37,19 +42,20 @@ export class TermCondition implements Condition {
   }
 
   score(id: number): number {
-    return this.count === 0 ? noMatch : scoreOf(this.#context, id, this.#term, this.#weights, this.#rarity);
+    return this.count === 0 ? noMatch : scoreOf(this.#context, id, this.#term, this.#scope, this.#rarity);
   }
 }
 
 /**
- * Matches the documents that have a term which any of several patterns selects. It tests a document by the document's own
+ * Matches the documents that have a term which one pattern selects, or one of several exact terms. It tests a document by the document's own
  * terms, so the dictionary is searched only if this condition has to list the candidates.
  */
 export class PatternCondition implements Condition {
   readonly #context: Context;
   readonly #scope: Scope;
-  readonly #exact = new Set<number>();
-  readonly #inexact: Inexact[] = [];
+  /** How often the query lists each exact term. */
+  readonly #exact = new Map<number, number>();
+  readonly #inexact: Inexact | undefined;
   /** The number of terms that listing the candidates visits. */
   #searchedTerms = 0;
   /** All selected terms, once the dictionary was searched. */
@@ -65,15 +71,17 @@ export class PatternCondition implements Condition {
       const { match, text } = pattern;
       meter.spend(stepsPerTerm + text.length);
       if (match === "exact") {
-        this.#exact.add(index.findTerm(scope.space, text));
+        const term = index.findTerm(scope.space, text);
+        this.#exact.set(term, (this.#exact.get(term) ?? 0) + 1);
         continue;
       }
       const prefix = match === "prefix" ? text : "";
-      this.#inexact.push({ prefix, matches: matcherOf(pattern) });
+      this.#inexact = { prefix, matches: matcherOf(pattern) };
       this.#searchedTerms += index.countTerms(scope.space, prefix);
     }
     this.#exact.delete(0);
-    for (const term of this.#exact) this.#candidates += index.countWith(term);
+    for (const term of this.#exact.keys()) this.#candidates += index.countWith(term);
+    if (this.#inexact === undefined) this.#terms = new Set(this.#exact.keys());
   }
 
   *estimate(limit: number): Steps<number> {
@@ -87,54 +95,56 @@ export class PatternCondition implements Condition {
   }
 
   *prepare(tests: number): Steps {
-    if (this.#searchedTerms <= tests * this.#inexact.length) yield* this.#findTerms();
+    if (this.#searchedTerms <= tests) yield* this.#findTerms();
   }
 
   score(id: number): number {
     const context = this.#context;
     const { index, meter } = context;
-    const { space, weights } = this.#scope;
-    const scores: number[] = [];
+    const scope = this.#scope;
+    const found: [term: number, score: number][] = [];
     const add = (term: number): void => {
-      const score = scoreOf(context, id, term, weights, rarityOf(context, space, index.countWith(term)));
+      const score = scoreOf(context, id, term, scope, scope.formula.rarityOf(index.countWith(term)));
       meter.spend(stepsPerScore);
-      if (score !== noMatch) scores.push(score);
+      if (score !== noMatch) found.push([term, score * (this.#exact.get(term) ?? 1)]);
     };
-    const terms = this.#inexact.length === 0 ? this.#exact : this.#terms;
+    const terms = this.#terms;
     const ownTerms = index.countTermsOf(id);
     meter.spend(Math.min(terms?.size ?? ownTerms, ownTerms) * stepsPerTest);
     if (terms !== undefined && terms.size < ownTerms) terms.forEach(add);
     else index.forEachTermOf(id, (term) => (terms?.has(term) ?? this.#selects(term)) && add(term));
-    if (scores.length < 2) return scores[0] ?? noMatch;
+    if (found.length < 2 || scope.formula === unscored) return found[0]?.[1] ?? noMatch;
     // A floating-point sum depends on its order, and that of the terms differs between members.
-    return scores.sort((a, b) => a - b).reduce((sum, score) => sum + score);
+    if (this.#inexact === undefined)
+      return found.sort((a, b) => a[1] - b[1]).reduce((sum, [, score]) => sum + score, 0);
+    const texts = found.map(([term]) => index.textOf(term, scope.space)!);
+    // As in Redis, a pattern scores only its first term.
+    return found[texts.reduce((first, text, at) => (text < texts[first]! ? at : first), 0)]![1];
   }
 
   #selects(term: number): boolean {
     const text = this.#context.index.textOf(term, this.#scope.space);
-    if (text === undefined) return false;
-    return this.#exact.has(term) || this.#inexact.some((pattern) => this.#matches(pattern, text));
+    return text !== undefined && this.#matches(text);
   }
 
-  #matches({ matches }: Inexact, text: string): boolean {
+  #matches(text: string): boolean {
     this.#context.meter.spend(stepsPerTerm + stepsPerMatchedByte * text.length);
-    return matches(text);
+    return this.#inexact!.matches(text);
   }
 
   *#findTerms(): Steps<Set<number>> {
     if (this.#terms !== undefined) return this.#terms;
     const context = this.#context;
     const { index } = context;
-    const terms = new Set(this.#exact);
-    for (const pattern of this.#inexact) {
-      const add = (term: number, text: string): void => {
-        if (!this.#matches(pattern, text) || terms.has(term)) return;
-        terms.add(term);
-        this.#candidates += index.countWith(term);
-        context.hold(setEntryBytes);
-      };
-      for (const _ of index.forEachTerm(this.#scope.space, pattern.prefix, add)) if (context.isDue()) yield;
-    }
+    const terms = new Set<number>();
+    const add = (term: number, text: string): void => {
+      if (!this.#matches(text) || terms.has(term)) return;
+      terms.add(term);
+      this.#candidates += index.countWith(term);
+      context.hold(setEntryBytes);
+    };
+    for (const _ of index.forEachTerm(this.#scope.space, this.#inexact!.prefix, add))
+      if (context.isDue()) yield;
     this.#terms = terms;
     return terms;
   }
@@ -154,24 +164,15 @@ interface Inexact {
   readonly matches: (text: string) => boolean;
 }
 
-/** The inverse document frequency of a term that `count` documents have. It is 0 for a tag, which does not score. */
-function rarityOf({ index }: Context, space: number, count: number): number {
-  if (space !== spaces.words && space !== spaces.stems) return 0;
-  return Math.log(1 + (index.documentCount - count + 0.5) / (count + 0.5));
-}
-
-/** The BM25 score of a term in a document, or `noMatch`. */
-function scoreOf({ index }: Context, id: number, term: number, weights: Weights, rarity: number): number {
+/** The score of a term in a document, or `noMatch`. */
+function scoreOf({ index }: Context, id: number, term: number, scope: Scope, rarity: number): number {
+  const { weights, counted, formula } = scope;
   const frequency = index.frequencyOf(id, term, weights);
   if (frequency < 0) return noMatch;
-  if (rarity === 0 || frequency === 0) return 0;
-  const relativeLength = (index.lengthOf(id) * index.documentCount) / (index.totalLength || 1);
-  return (rarity * frequency * (k1 + 1)) / (frequency + k1 * (1 - b + b * relativeLength));
+  if (rarity === 0) return 0;
+  if (counted === undefined) return formula.ofTerm(id, 1, rarity);
+  return formula.ofTerm(id, counted === weights ? frequency : index.frequencyOf(id, term, counted), rarity);
 }
-
-/** The parameters of BM25: how soon repetitions stop counting, and how much the length of a document matters. */
-const k1 = 1.2;
-const b = 0.5;
 
 /** Testing a candidate against a pattern takes about as long as searching this many terms of the dictionary. */
 const termsPerCandidate = 4;

@@ -1,3 +1,4 @@
+import { limits } from "../../base/limits.ts";
 import type { TagField } from "../schema.ts";
 import { foldCase } from "./case.ts";
 
@@ -21,6 +22,14 @@ export function tagsOf(text: string, field: TagField): string[] {
     if (tag !== "" || field.indexesEmpty) tags.push(field.isCaseSensitive ? tag : foldCase(tag));
   }
   return tags;
+}
+
+/** Cuts a value between tags, so that the tags of each piece take little heap. */
+export function* tagPiecesOf(text: string, { separator }: TagField): Generator<string> {
+  for (let from = 0, to = 0; to >= 0; from = to + 1) {
+    to = separator === "" ? -1 : text.indexOf(separator, from + limits.searchPieceBytes);
+    yield text.slice(from, to < 0 ? text.length : to);
+  }
 }
 
 /** Whether a byte is ASCII white space. `String.trim` would also remove 0xa0, which ends some UTF-8 characters. */

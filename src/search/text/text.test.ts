@@ -2,12 +2,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fc } from "../../../test/support/fast-check.ts";
 import { fieldOf, utf8 } from "../../../test/support/search/fixtures.ts";
+import { lowerLimits } from "../../../test/support/with-limits.ts";
 import { caseVariants } from "../../json/regex/unicode.ts";
+import type { TagField } from "../schema.ts";
 import { foldCase } from "./case.ts";
 import { matcherOf } from "./patterns.ts";
 import { stemOf } from "./stem.ts";
-import { tagsOf } from "./tags.ts";
-import { defaultStopWords, isSeparator, splitWords } from "./words.ts";
+import { tagPiecesOf, tagsOf } from "./tags.ts";
+import { defaultStopWords, isSeparator, splitWords, wordPiecesOf } from "./words.ts";
 
 test("spaces, control characters and punctuation separate words, but not underscores or other bytes", () => {
   const punctuation = " !\"#$%&'()*+,-./:;<=>?@[]^`{|}~\x7f";
@@ -49,7 +51,8 @@ test("all case variants of a character fold to one of them, which is the usual l
 test("every character folds like its lowercase form", () => {
   for (let code = 0; code < 0x1f000; code++) {
     const text = String.fromCodePoint(code).repeat(3);
-    if (text !== text.toLowerCase()) assert.equal(foldCase(utf8(text)), foldCase(utf8(text.toLowerCase())), text);
+    if (text !== text.toLowerCase())
+      assert.equal(foldCase(utf8(text)), foldCase(utf8(text.toLowerCase())), text);
   }
 });
 
@@ -120,4 +123,22 @@ test("a fuzzy pattern matches by the Levenshtein distance of characters, but no 
 
 test("a character is folded even if each of its bytes is escaped", () => {
   assert.deepEqual(splitWords("\\\xc3\\\x89T", new Set()), ["\xc3\xa9t"]);
+});
+
+test("the pieces of a text have the same words and tags as the whole", () => {
+  using _ = lowerLimits({ searchPieceBytes: 2 });
+  const field = fieldOf<TagField>("f TAG INDEXEMPTY");
+  fc.assert(
+    fc.property(
+      fc.string({ unit: fc.constantFrom("x", "Y", " ", ",", "\\", utf8("É")), maxLength: 30 }),
+      (text) => {
+        const wordsOf = (piece: string): string[] => splitWords(piece, defaultStopWords);
+        assert.deepEqual([...wordPiecesOf(text)].flatMap(wordsOf), wordsOf(text));
+        assert.deepEqual(
+          [...tagPiecesOf(text, field)].flatMap((piece) => tagsOf(piece, field)),
+          tagsOf(text, field),
+        );
+      },
+    ),
+  );
 });

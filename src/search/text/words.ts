@@ -1,3 +1,4 @@
+import { limits } from "../../base/limits.ts";
 import { BACKSLASH } from "../../json/characters.ts";
 import { foldCase } from "./case.ts";
 
@@ -39,6 +40,21 @@ export function splitWords(text: string, stopWords: ReadonlySet<string>): string
     if (word !== "" && !stopWords.has(word)) words.push(word);
   }
   return words;
+}
+
+/** Cuts a text between words, so that the words of each piece take little heap. */
+export function* wordPiecesOf(text: string): Generator<string> {
+  let from = 0;
+  for (let at = limits.searchPieceBytes; at < text.length; at++) {
+    if (!isSeparator(text.charCodeAt(at))) continue;
+    let backslashes = 0;
+    while (text.charCodeAt(at - 1 - backslashes) === BACKSLASH) backslashes++;
+    if (backslashes % 2 === 1) continue;
+    yield text.slice(from, at);
+    from = at;
+    at += limits.searchPieceBytes;
+  }
+  yield text.slice(from);
 }
 
 /** Returns the whole text as one word: without backslashes, and in lower case. */

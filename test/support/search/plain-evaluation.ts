@@ -1,7 +1,7 @@
 import type { Values } from "../../../src/search/document.ts";
 import { SearchError } from "../../../src/search/errors.ts";
-import type { Circle, Distance, Pattern, Query, Request, Sort } from "../../../src/search/query.ts";
-import type { Field, Schema, TextField } from "../../../src/search/schema.ts";
+import type { Circle, Distance, Pattern, Query, Request, Scorer, Sort } from "../../../src/search/query.ts";
+import type { Field, Schema, TagField, TextField } from "../../../src/search/schema.ts";
 import { foldCase } from "../../../src/search/text/case.ts";
 import { matcherOf } from "../../../src/search/text/patterns.ts";
 import { stemOf } from "../../../src/search/text/stem.ts";
@@ -9,6 +9,7 @@ import { tagsOf } from "../../../src/search/text/tags.ts";
 import { splitWords } from "../../../src/search/text/words.ts";
 import { readValues } from "../../../src/search/values.ts";
 import { distanceFrom, storedVectors } from "../../../src/search/vectors/distance.ts";
+import type { Vectors } from "../../../src/search/vectors/elements.ts";
 import type { StoredDocument } from "./documents.ts";
 
 /** A document that a request selects. */
@@ -51,6 +52,8 @@ export class PlainEvaluation {
   readonly #textFields: readonly TextField[];
   readonly #rows: readonly Row[];
   readonly #averageLength: number;
+  /** The scorer of the request that is being evaluated. */
+  #scorer: Scorer = "BM25STD";
   readonly #documentCounts: Map<string, number> = new Map();
 
   constructor(schema: Schema, documents: readonly StoredDocument[]) {
@@ -58,7 +61,7 @@ export class PlainEvaluation {
     this.#textFields = schema.fields.filter((field) => field.type === "TEXT");
     this.#rows = documents.flatMap((stored) => rowOf(schema, stored) ?? []);
     this.failures = documents.length - this.#rows.length;
-    this.#averageLength = sum(this.#rows.map(lengthOf)) / this.#rows.length;
+    this.#averageLength = sum(this.#rows.map((row) => this.#lengthOf(row))) / this.#rows.length;
   }
 
   /** The number of documents without those that have failed. */
@@ -70,6 +73,8 @@ export class PlainEvaluation {
   matches(request: Request): Match[] {
     const { query, nearest, distances } = request;
     const sort = sortOf(request);
+    const isScored = nearest === undefined ? request.withScores || hasWords(query) : query.kind !== "all";
+    this.#scorer = request.scorer;
     let found = this.#rows.flatMap((row) => {
       const addends = this.#evaluate(query, row);
       return addends === undefined ? [] : [{ row, addends }];
@@ -83,10 +88,12 @@ export class PlainEvaluation {
     }
     const matches = found.map(({ row, addends }): Match => {
       const known = distances.map((each) => [each, distanceOf(each, row)] as const);
+      const divisor = request.scorer === "TFIDF" ? this.#highestFrequency(row) : 1;
+      const factor = isScored && divisor > 0 ? this.#schema.score / divisor : 0;
       return {
         stored: row.stored,
-        score: sum(addends.map(([, score]) => score)) * this.#schema.score,
-        formula: this.#schema.score === 0 ? "" : formulaOf(addends),
+        score: sum(addends.map(([, score]) => score)) * factor,
+        formula: factor === 0 ? "" : formulaOf(addends, divisor),
         sortValue: sort && sortValueOf(sort, row),
         distances: new Map(known.filter((entry): entry is [Distance, number] => entry[1] !== undefined)),
       };
@@ -108,10 +115,13 @@ export class PlainEvaluation {
       case "optional":
         return this.#evaluate(query.operand, row) ?? [];
       case "weight":
-        return this.#evaluate(query.operand, row)?.map(([term, score]) => [term, score * query.weight]);
+        return this.#evaluate(query.operand, row)?.map(([term, score]) => {
+          const isExempt = query.operand.kind === "stem" && term !== `word ${query.operand.word}`;
+          return [term, isExempt ? score : score * query.weight];
+        });
       case "word": {
         const words = query.fields.flatMap(({ id }) => row.words[id]!.flat()).filter(selects(query.pattern));
-        return this.#score(row, termsOf(words, query.fields));
+        return this.#score(row, termsOf(words.sort().slice(0, 1), query.fields));
       }
       case "stem": {
         const { word, fields } = query;
@@ -132,29 +142,86 @@ export class PlainEvaluation {
           query.words.flatMap((word) => termsOf([word], query.fields)),
         );
       }
-      default:
-        return passes(query, row) ? [] : undefined;
+      case "tag": {
+        const { field, pattern } = query;
+        const [tag] = tagsIn(row, field).filter(selects(pattern)).sort();
+        if (tag === undefined) return undefined;
+        const name = `tag ${field.id} ${tag}`;
+        return [
+          [
+            name,
+            this.#termScore(
+              row,
+              1,
+              this.#rarity(name, (other) => tagsIn(other, field).includes(tag)),
+            ),
+          ],
+        ];
+      }
+      case "all":
+        return [["*", this.#termScore(row, 1, 1)]];
+      default: {
+        const isCounted = this.#scorer === "TFIDF" && (query.kind === "range" || query.kind === "circle");
+        return passes(query, row) ? [[query.kind, Number(isCounted)]] : undefined;
+      }
     }
   }
 
-  /** Returns the BM25 scores of those terms that occur in the document, or undefined if none does. */
+  /** Returns the scores of those terms that occur in the document, or undefined if none does. */
   #score(row: Row, terms: readonly Term[]): Addend[] | undefined {
     const present = terms.filter((term) => term.fields.some((field) => countIn(row, field, term) > 0));
     if (present.length === 0) return undefined;
-    const relativeLength = this.#averageLength === 0 ? 0 : lengthOf(row) / this.#averageLength;
     return present.map((term) => {
       const name = `${term.isStem ? "stem" : "word"} ${term.text}`;
-      const n = this.#documentCounts.get(name) ?? this.#countDocuments(term);
-      this.#documentCounts.set(name, n);
-      const f = sum(term.fields.map((field) => field.weight * countIn(row, field, term)));
-      const rarity = Math.log(1 + (this.documents - n + 0.5) / (n + 0.5));
-      return [name, (rarity * f * 2.2) / (f + 1.2 * (0.5 + 0.5 * relativeLength))];
+      const rarity = this.#rarity(name, (other) => this.#frequency(other, term) > 0);
+      return [name, this.#termScore(row, this.#frequency(row, term), rarity)];
     });
   }
 
-  #countDocuments(term: Term): number {
-    return this.#rows.filter((row) => this.#textFields.some((field) => countIn(row, field, term) > 0)).length;
+  #termScore(row: Row, f: number, rarity: number): number {
+    if (this.#scorer === "TFIDF") return f * rarity;
+    const relativeLength = this.#averageLength === 0 ? 1 : this.#lengthOf(row) / this.#averageLength;
+    return (rarity * f * 2.2) / (f + 1.2 * (0.25 + 0.75 * relativeLength));
   }
+
+  #rarity(name: string, hasTerm: (row: Row) => boolean): number {
+    const n = this.#documentCounts.getOrInsertComputed(name, () => this.#rows.filter(hasTerm).length);
+    if (this.#scorer === "TFIDF") return Math.floor(Math.log2(1 + this.documents / n));
+    return Math.log(1 + (this.documents - n + 0.5) / (n + 0.5));
+  }
+
+  #frequency(row: Row, term: Term): number {
+    const share = term.isStem ? 0.2 : 1;
+    return sum(
+      this.#textFields.map((field) => wholeWeight(field.weight * share) * countIn(row, field, term)),
+    );
+  }
+
+  #highestFrequency(row: Row): number {
+    const terms = row.words.flat(2).flatMap((word) => [
+      { text: word, isStem: false, fields: [] },
+      { text: stemOf(word), isStem: true, fields: [] },
+    ]);
+    return Math.max(0, ...terms.map((term) => this.#frequency(row, term)));
+  }
+
+  #lengthOf({ words }: Row): number {
+    return sum(this.#textFields.map(({ id, weight }) => wholeWeight(weight) * words[id]!.flat().length));
+  }
+}
+
+function wholeWeight(weight: number): number {
+  return Math.max(1, Math.floor(weight));
+}
+
+function hasWords(query: Query): boolean {
+  if (query.kind === "and" || query.kind === "or") return query.operands.some(hasWords);
+  if (query.kind === "optional" || query.kind === "weight") return hasWords(query.operand);
+  return ["word", "stem", "phrase"].includes(query.kind);
+}
+
+function tagsIn(row: Row, field: TagField): string[] {
+  return (row.values[field.id]?.texts ?? []).flatMap((text) => tagsOf(text, field));
 }
 
 /**
@@ -192,9 +259,9 @@ function compare<Value extends number | string>(a: Value, b: Value): number {
 }
 
 /** The sum of two numbers does not depend on their order, so the terms matter only for longer sums. */
-function formulaOf(addends: readonly Addend[]): string {
+function formulaOf(addends: readonly Addend[], divisor: number): string {
   const effective = addends.filter(([, score]) => score !== 0);
-  return String(effective.length <= 2 ? effective.map(([, score]) => score).sort() : effective.sort());
+  return `${effective.length <= 2 ? effective.map(([, score]) => score).sort() : effective.sort()} / ${divisor}`;
 }
 
 /** Returns undefined if a field has the wrong type. */
@@ -214,10 +281,6 @@ function rowOf({ fields, stopWords }: Schema, stored: StoredDocument): Row | und
   return { stored, values, words };
 }
 
-function lengthOf({ words }: Row): number {
-  return words.flat(2).filter((word) => word !== "").length;
-}
-
 function termsOf(words: readonly string[], fields: readonly TextField[]): Term[] {
   return [...new Set(words)].map((text) => ({ text, isStem: false, fields }));
 }
@@ -233,14 +296,10 @@ function selects(pattern: Pattern): (text: string) => boolean {
   return (text) => (text === "" ? pattern.match === "exact" && pattern.text === "" : isMatch(text));
 }
 
-/** Evaluates a condition that has no score. */
+/** Evaluates a condition that selects no term. */
 function passes(query: Query, row: Row): boolean {
   const numbersOf = ({ id }: Field): number[] => [...(row.values[id]?.numbers ?? [])];
   switch (query.kind) {
-    case "tag": {
-      const texts = row.values[query.field.id]?.texts ?? [];
-      return texts.flatMap((text) => tagsOf(text, query.field)).some(selects(query.pattern));
-    }
     case "range":
       return numbersOf(query.field).some((number) => number >= query.min && number <= query.max);
     case "circle":
@@ -252,7 +311,7 @@ function passes(query: Query, row: Row): boolean {
     case "near":
       return (distanceOf(query.distance, row) ?? Number.NaN) <= query.radius;
     default:
-      return query.kind === "all";
+      return false;
   }
 }
 
@@ -266,12 +325,16 @@ function metersFrom(center: Circle, longitude: number, latitude: number): number
 
 function distanceOf(distance: Distance, row: Row): number | undefined {
   const { field } = distance;
-  const numbers = Float32Array.from(row.values[field.id]?.numbers ?? []);
-  if (numbers.length === 0) return undefined;
+  const numbers = row.values[field.id]?.numbers as Vectors | undefined;
+  if (!numbers?.length) return undefined;
   const bytes = Buffer.from(storedVectors(field, numbers).slice().buffer);
   const measure = distanceFrom(distance);
   const count = numbers.length / field.dimensions;
-  return Math.min(...Array.from({ length: count }, (_, at) => measure(bytes, 4 * field.dimensions * at)));
+  return Math.min(
+    ...Array.from({ length: count }, (_, at) =>
+      measure(bytes, numbers.BYTES_PER_ELEMENT * field.dimensions * at),
+    ),
+  );
 }
 
 function sortValueOf({ by }: Sort, row: Row): number | string | undefined {

@@ -41,7 +41,10 @@ function drawType(random: Draws, name: FieldName): Words {
   }
   const empty = sometimes(random, 2, "INDEXEMPTY");
   const own = {
-    TEXT: [...sometimes(random, 3, "WEIGHT", random.pick(["2", "0.5"])), ...sometimes(random, 3, "NOSTEM")],
+    TEXT: [
+      ...sometimes(random, 3, "WEIGHT", random.pick(["2", "0.5", "12.5"])),
+      ...sometimes(random, 3, "NOSTEM"),
+    ],
     TAG: [
       ...sometimes(random, 3, "SEPARATOR", random.pick([";", ","])),
       ...sometimes(random, 3, "CASESENSITIVE"),
@@ -99,6 +102,7 @@ class RequestSource {
       ...random.pick([[], ["NOCONTENT"], ["RETURN", String(returned.length), ...returned]]),
       ...sometimes(random, 2, "WITHSCORES"),
       ...sometimes(random, 6, "VERBATIM"),
+      ...sometimes(random, 5, "SCORER", "TFIDF"),
       ...(isOneIn(random, 10) ? random.pick([[], ["LIMIT", "0", "0"]]) : ["LIMIT", `${offset}`, `${limit}`]),
       ...(parameters.length > 0 ? ["PARAMS", String(parameters.length), ...parameters] : []),
       ...(this.#isDialect2 ? ["DIALECT", "2"] : []),

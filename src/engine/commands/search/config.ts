@@ -19,6 +19,7 @@ function settings(): Readonly<Record<string, number | string>> {
     TIMEOUT: 0,
     ON_TIMEOUT: "fail",
     DEFAULT_SCORER: "BM25STD",
+    CURSOR_MAX_IDLE: limits.cursorIdleMsMax,
     DEFAULT_DIALECT: 1,
   };
 }

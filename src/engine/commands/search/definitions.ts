@@ -2,9 +2,10 @@ import { limits } from "../../../base/limits.ts";
 import { Meter } from "../../../base/meter.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import { readFields } from "../../../search/analysis.ts";
-import { indexExists, SearchError, unsupported } from "../../../search/errors.ts";
+import { indexExists, OversizedError, SearchError, unsupported } from "../../../search/errors.ts";
 import type { Schema } from "../../../search/schema.ts";
 import { addFields, parseSchema } from "../../../search/syntax/schema.ts";
+import type { DocumentRules } from "../../../search/values.ts";
 import {
   stepsPerChange,
   stepsPerCompiledByte,
@@ -153,17 +154,20 @@ function* findDocuments(
   from: number,
 ): Steps<number> {
   const { keyspace } = x;
+  const { lenientDocuments } = x.state.rules;
   const visit = (handle: number): void => {
     x.work += stepsPerWalkedKey + schema.prefixes.length * stepsPerElement;
     if (!isCovered(keyspace, handle, schema) || !keyspace.isLive(handle)) return;
     const meter = new Meter();
+    let isDocument = true;
     try {
-      readFields(schema, openDocument(keyspace, handle), meter);
-      keys.push(readKeyOf(keyspace.arena, handle, key));
+      readFields(schema, openDocument(keyspace, handle), meter, lenientDocuments ? limits : originalRules);
     } catch (error) {
       if (!(error instanceof SearchError)) throw error;
+      isDocument = lenientDocuments && error instanceof OversizedError;
       x.work += stepsPerThrow;
     }
+    if (isDocument) keys.push(readKeyOf(keyspace.arena, handle, key));
     x.work += meter.steps;
   };
   let cursor = from;
@@ -190,6 +194,13 @@ function* removeDocuments(
     }
 }
 
+/** The rules before `introducedIn.lenientDocuments`, which old log entries need. */
+const originalRules: DocumentRules = {
+  searchDocumentBytesMax: 8_388_608,
+  searchValuesMax: 1_000_000,
+  searchFieldWorkMax: 500_000_000,
+  isStrict: true,
+};
 const parsesPerAlteration = 3;
 const keysPerCheck = 4;
 const key = new Span();

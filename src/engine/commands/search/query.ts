@@ -5,7 +5,9 @@ import { Meter } from "../../../base/meter.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { SearchError } from "../../../search/errors.ts";
 import type { Context, Pace, Steps } from "../../../search/evaluation/context.ts";
+import { oversizedTerm, spaces } from "../../../search/evaluation/reader.ts";
 import type { Schema } from "../../../search/schema.ts";
+import { shown, tooLarge } from "../../../search/syntax/errors.ts";
 import { workMaxOf } from "../../executor/command-work.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { runJob } from "../../executor/long/runner.ts";
@@ -107,6 +109,7 @@ class RunningQuery<Request> {
       return false;
     }
     const reader = index.reader();
+    checkComplete(reader);
     const out = spareWriter ?? new ReplyWriter();
     spareWriter = undefined;
     out.protocol = x.out.protocol;
@@ -130,6 +133,18 @@ class RunningQuery<Request> {
     x.out.raw(out.buffer.subarray(0, out.length));
     return true;
   }
+}
+
+/** Rejects a query whose result might lack a document that is too large for the index. */
+function checkComplete(reader: ContentReader): void {
+  const term = reader.findTerm(spaces.missing, oversizedTerm);
+  if (term === 0) return;
+  reader.forEachWith(term, (id) => {
+    if (reader.has(id))
+      throw tooLarge(
+        `the index is incomplete, because the key \`${shown(reader.keyOf(id))}\` has more than ${limits.searchDocumentBytesMax} indexed bytes, or ${limits.searchValuesMax} values in a field: split or delete it`,
+      );
+  });
 }
 
 function contextOf(x: Execution, index: ContentReader, sliceSteps: number): Context {

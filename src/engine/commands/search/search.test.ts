@@ -114,9 +114,9 @@ test("shorter texts, rarer words and heavier fields rank first", () => {
   assert.equal(found('"user"'), "3 titled short long");
   assert.equal(found("@body:(memories | garden)"), "2 long titled");
   assert.equal(found("@body:users"), "3 stemmed short long");
-  // ln(1 + 3.5 / 1.5) · 2.2 / (1 + 1.2 · (0.5 + 0.5 · 3 / 1.75))
+  // ln(1 + 3.5 / 1.5) · 2.2 / (1 + 1.2 · (0.25 + 0.75 · 3 / 2.25))
   const [, , score] = found("memories", "VERBATIM", "WITHSCORES").split(" ");
-  assert.equal(Number(score).toFixed(6), "1.007673");
+  assert.equal(Number(score).toFixed(6), "1.059496");
 });
 
 test("circles match across the date line and around a pole", () => {
@@ -308,4 +308,50 @@ test("the distances of results count toward the memory of a query", () => {
     found(`@v:[VECTOR_RANGE 100 $q]${attributes}`, "PARAMS", 2, "q", vector(0));
   assert.match(within(""), /^10 /);
   assert.match(within("=>{$YIELD_DISTANCE_AS: d}"), /^-TOO_LARGE FT.SEARCH needs too much memory/);
+});
+
+/** Returns the score of each key. */
+function scores(query: string, ...options: string[]): Record<string, number> {
+  const [, ...words] = found(query, "WITHSCORES", ...options).split(" ");
+  return Object.fromEntries(words.flatMap((key, at) => (at % 2 === 0 ? [[key, Number(words[at + 1])]] : [])));
+}
+
+test("scores follow the formulas of Redis 8", () => {
+  create("SCHEMA title TEXT WEIGHT 10.5 body TEXT WEIGHT 0.5 tag TAG n NUMERIC");
+  // The lengths are 13 and 1, because each word counts with the whole part of its weight, and at least once.
+  c.run("HSET", "long", "title", "rains", "body", "rains rainy snow", "tag", "x,y", "n", 1);
+  c.run("HSET", "short", "body", "snow", "tag", "x");
+  const [rare, common] = [Math.log(2), Math.log(1.2)];
+  const bm25 = (f: number, length: number = 13): number =>
+    (f * 2.2) / (f + 1.2 * (0.25 + (0.75 * length) / 7));
+  for (const [query, expected, ...options] of [
+    ["snow", { short: common * bm25(1, 1), long: common * bm25(1) }],
+    ["rains", { long: rare * (bm25(11) + bm25(3)) }],
+    ["@body:rains", { long: rare * bm25(11) }, "VERBATIM"],
+    ["rains=>{$weight: 2}", { long: rare * (2 * bm25(11) + bm25(3)) }],
+    ["rai*", { long: rare * bm25(11) }],
+    ["*", { short: bm25(1, 1), long: bm25(1) }],
+    ["@tag:{x|y} @n:[1]", { long: (common + rare) * bm25(1) }],
+    ["-rains", { short: 0 }],
+    ["snow", { short: 1, long: 1 / 11 }, "SCORER", "TFIDF"],
+    ["rains @n:[1]", { long: (11 + 3 + 1) / 11 }, "SCORER", "TFIDF"],
+  ] as const) {
+    const rounded = (all: Record<string, number>) =>
+      Object.entries(all).map(([key, score]) => [key, score.toFixed(9)]);
+    assert.deepEqual(rounded(scores(query, ...options)), rounded(expected), query);
+  }
+  assert.deepEqual([found("*"), found("@tag:{x}")], ["2 long short", "2 long short"]);
+});
+
+test("a text is indexed in pieces, with all its words and repetitions", () => {
+  using _ = lowerLimits({ searchPieceBytes: 16 });
+  create("SCHEMA t TEXT NOSTEM g TAG");
+  const words = Array.from({ length: 140_000 }, (_, i) => (i % 2 === 0 ? "often" : `w${i % 30_000}`));
+  c.run("HSET", "k", "t", words.join(" "), "g", words.slice(0, 99).join());
+  assert.equal(found('"w29999 often w1 often w3 often w5 often w7" @g:{w97}'), "1 k");
+  assert.equal(found('"w1 w3"'), "0");
+  assert.deepEqual(
+    [scores("w1", "SCORER", "TFIDF"), infoOf("num_records")],
+    [{ k: 5 / 70_000 }, 15_001 + 50],
+  );
 });
