@@ -2,11 +2,13 @@ import { commandTable } from "../../src/engine/commands/index.ts";
 import type { Execution, Handler } from "../../src/engine/executor/execution.ts";
 import type { State } from "../../src/engine/state/state.ts";
 import { commandNamed } from "../../src/protocol/commands/table.ts";
-import { ReplyError } from "../../src/protocol/reply.ts";
+import { type Reply, ReplyError } from "../../src/protocol/reply.ts";
 import { ReplyDecoder } from "../../src/protocol/reply-decoder.ts";
 import type { ReplyWriter } from "../../src/protocol/reply-writer.ts";
 import { differenceOf } from "../../test/support/search/check-reply.ts";
+import { differenceOfRows, expectedRows } from "../../test/support/search/check-rows.ts";
 import { documentsOf } from "../../test/support/search/documents.ts";
+import type { PlainResult } from "../../test/support/search/plain-aggregation.ts";
 import type { Words } from "../../test/support/search/random-documents.ts";
 import { type Arrival, QueryTrace } from "../../test/support/search/read-point.ts";
 import type { SearchState } from "../run/search/states.ts";
@@ -16,8 +18,8 @@ import { type Checker, type Violation, Violations } from "./checker.ts";
 export const revisionParameter = "acknowledged";
 
 /**
- * Invariant 46: each result of FT.SEARCH is the plain evaluation of the documents at its read point, is the same on all
- * members, and includes every acknowledged write. The checker observes the command's handler, so it sees the queries of
+ * Invariant 46: each result of FT.SEARCH, FT.AGGREGATE and its cursors is the plain evaluation of the documents at its read point, is the same on all
+ * members, and includes every acknowledged write. The checker observes the commands' handlers, so it sees the queries of
  * all clients on any kind of node.
  */
 export class QueryChecker implements Checker {
@@ -26,6 +28,8 @@ export class QueryChecker implements Checker {
   readonly #reach: (state: SearchState) => void;
   /** The first reply to each query at each revision. */
   readonly #replies: Map<string, string> = new Map();
+  /** The rows that each cursor has yet to return, by its ID. */
+  readonly #cursors: Map<number, PlainResult> = new Map();
   /** The number of snapshots that each engine had loaded at its last query. */
   readonly #snapshotLoads: WeakMap<State, number> = new WeakMap();
 
@@ -42,6 +46,8 @@ export class QueryChecker implements Checker {
       handlers[id] = (x) => wrapper(x, original[id]!);
     };
     wrap("ft.search", (x, run) => this.#search(x, run));
+    wrap("ft.aggregate", (x, run) => this.#search(x, run));
+    wrap("ft.cursor|read", (x, run) => this.#readCursor(x, run));
     wrap("kvorum|evict", (x, run) => this.#countRemoval("document-evicted", x, run));
     wrap("flushall", (x, run) => this.#countRemoval("documents-flushed", x, run));
     return { [Symbol.dispose]: () => void Object.assign(handlers, original) };
@@ -86,12 +92,12 @@ export class QueryChecker implements Checker {
         `A query saw revision ${revision}, and was sent after ${acknowledged} was acknowledged.`,
       );
     const bytes = out.buffer.subarray(start, out.length);
-    const decoder = new ReplyDecoder("bytes");
-    decoder.push(bytes);
-    decoder.next();
-    if (decoder.value instanceof ReplyError) return;
-    const difference = differenceOf(readPoint, words, decoder.value);
-    if (difference !== "") this.#violations.add(difference);
+    const reply = decoded(bytes);
+    if (reply instanceof ReplyError) return;
+    if (words[0]!.toUpperCase() === "FT.SEARCH") this.#report(differenceOf(readPoint, words, reply));
+    // The plain evaluation understands only the pipelines of the search client.
+    else if (words.includes(revisionParameter)) this.#checkRows(words, expectedRows(readPoint, words), reply);
+    if (words.includes("WITHCURSOR")) return;
     const loads = state.settings.snapshotLoads;
     if (loads > (this.#snapshotLoads.get(state) ?? 0)) this.#reach("query-after-snapshot");
     this.#snapshotLoads.set(state, loads);
@@ -99,6 +105,47 @@ export class QueryChecker implements Checker {
     if (readPoint.hasExpired) this.#reach("query-before-removal");
     else
       this.#compareMembers(`${JSON.stringify(words)} in RESP${out.protocol} at revision ${revision}`, bytes);
+  }
+
+  #readCursor(x: Execution, run: Handler): void {
+    const { args, out } = x;
+    const words = Array.from({ length: args.count }, (_, at) => args.text(at));
+    const during = (step: () => boolean): boolean => {
+      const start = out.length;
+      const isDone = step();
+      if (out.length === start || out.muted || out.overflowed) return isDone;
+      const reply = decoded(out.buffer.subarray(start, out.length));
+      if (reply instanceof ReplyError) return isDone;
+      const id = Number(words[3]);
+      this.#checkRows(words, this.#cursors.get(id), reply);
+      this.#cursors.delete(id);
+      this.#reach("cursor-read");
+      return isDone;
+    };
+    during(() => {
+      run(x);
+      return true;
+    });
+    const { slice } = x;
+    if (slice !== undefined) x.slice = (isGone) => during(() => slice(isGone));
+  }
+
+  #checkRows(words: Words, expected: PlainResult | undefined, reply: Reply): void {
+    if (expected?.pageSize === undefined) {
+      this.#report(differenceOfRows(words, expected, reply));
+      if ((expected?.rows.length ?? 0) > 1) this.#reach("aggregation-answered");
+      return;
+    }
+    const { rows, pageSize } = expected;
+    const [page, id] = reply as [Reply, number];
+    this.#report(differenceOfRows(words, { ...expected, rows: rows.slice(0, pageSize) }, page));
+    if ((id === 0) !== rows.length <= pageSize)
+      this.#report(`${JSON.stringify(words)} has returned the cursor ${id} for ${rows.length} rows.`);
+    if (id !== 0) this.#cursors.set(id, { ...expected, rows: rows.slice(pageSize) });
+  }
+
+  #report(difference: string): void {
+    if (difference !== "") this.#violations.add(difference);
   }
 
   #compareMembers(query: string, bytes: Buffer): void {
@@ -126,4 +173,11 @@ export class QueryChecker implements Checker {
     run(x);
     if (count() < before) this.#reach(name);
   }
+}
+
+function decoded(bytes: Buffer): Reply {
+  const decoder = new ReplyDecoder("bytes");
+  decoder.push(bytes);
+  decoder.next();
+  return decoder.value;
 }

@@ -9,6 +9,7 @@ import {
   toBuffers,
   type Words,
 } from "../../../test/support/search/random-documents.ts";
+import { drawAggregation } from "../../../test/support/search/random-pipelines.ts";
 import { drawRequest, drawSchema } from "../../../test/support/search/random-queries.ts";
 import { prefixes, WriteSource } from "../../../test/support/search/random-writes.ts";
 import { revisionParameter } from "../../checkers/queries.ts";
@@ -176,17 +177,36 @@ export class SearchClient extends ClientProcess<SearchClientParts> {
   /** Sends the same query to all readers' members. */
   async #query({ name, schema }: Index): Promise<void> {
     const bound = [revisionParameter, String(this.#revision)];
-    const request = drawRequest(this.random, schema, bound);
+    const isSearch = this.random.chance(0.6);
+    const request = (isSearch ? drawRequest : drawAggregation)(this.random, schema, bound);
+    const cursor = !isSearch && this.random.chance(0.4) ? ["WITHCURSOR", "COUNT", "2"] : [];
     const ask = async ({ connection, isStale }: Reader): Promise<void> => {
       const own = request.map((word, at) => (isStale && request[at - 1] === revisionParameter ? "0" : word));
-      const [reply] = await this.#send(connection, [["FT.SEARCH", name, ...own]]);
+      const [reply] = await this.#send(connection, [
+        [isSearch ? "FT.SEARCH" : "FT.AGGREGATE", name, ...own, ...cursor],
+      ]);
       // These errors are about the query, whereas the others are about the index or the cluster.
       if (/^(Syntax error|TOO_LARGE|ERR)/.test(errorOf(reply)))
         this.violations.add(`${JSON.stringify(own)} at ${connection.address} failed: ${errorOf(reply)}`);
       if (!Array.isArray(reply)) return;
       if (this.parts.hasRestarted?.(connection.address)) this.#reach("query-after-restart");
+      if (cursor.length > 0) await this.#readCursor(connection, name, Number(reply[1]));
     };
     await Promise.all(this.#readers.map(ask));
+  }
+
+  /** Reads a cursor to its end. Some reads are sent twice, as after a lost reply, and some go to another reader first. */
+  async #readCursor(connection: Connection, index: string, firstId: number): Promise<void> {
+    for (let id = firstId; id > 0;) {
+      const read = ["FT.CURSOR", "READ", index, String(id)];
+      const first = this.random.pick([connection, this.random.pick(this.#readers).connection]);
+      const replies = await this.#send(first, [read]);
+      if (first !== connection || this.random.chance(0.3))
+        replies.push(...(await this.#send(connection, [read])));
+      if (replies.some((reply) => errorOf(reply).startsWith("Cursor not found")))
+        this.#reach("cursor-refused");
+      id = Number(replies.find(Array.isArray)?.[1] ?? 0);
+    }
   }
 
   #openWriter(): Connection {

@@ -11,6 +11,7 @@ import { Chance } from "../chance.ts";
 import { argumentsOf, commandOf, decode, EngineClient, newestClient, show } from "../engine/harness.ts";
 import { loadedCopy } from "../engine/snapshot-chunks.ts";
 import { differenceOf } from "./check-reply.ts";
+import { differenceOfRows, expectedRows } from "./check-rows.ts";
 import { documentsOf } from "./documents.ts";
 import { PlainEvaluation } from "./plain-evaluation.ts";
 import {
@@ -21,6 +22,7 @@ import {
   toBuffers,
   type Words,
 } from "./random-documents.ts";
+import { drawAggregation } from "./random-pipelines.ts";
 import { drawRequest, drawSchema } from "./random-queries.ts";
 import { prefixes, WriteSource } from "./random-writes.ts";
 import { QueryTrace, type ReadPoint, readPointOf } from "./read-point.ts";
@@ -311,6 +313,7 @@ export class SearchModel {
     const { all } = this.#busy.engine.indexes;
     if (all.length === 0) return undefined;
     const { name, schema } = this.#random.pick(all);
+    if (this.#random.percent(30)) return ["FT.AGGREGATE", name, ...drawAggregation(this.#random, schema)];
     return ["FT.SEARCH", name, ...drawRequest(this.#random, schema)];
   }
 
@@ -350,7 +353,10 @@ export class SearchModel {
 
   #check(words: Words, out: ReplyWriter, readPoint: ReadPoint): void {
     const reply = decode(out)[0]!;
-    const difference = differenceOf(readPoint, words, reply);
+    const difference =
+      words[0] === "FT.SEARCH"
+        ? differenceOf(readPoint, words, reply)
+        : differenceOfRows(words, expectedRows(readPoint, words), reply);
     assert.ok(difference === "", difference);
     if (Array.isArray(reply)) this.#counts.count(Number(reply[0]) > 1 ? "several results" : "few results");
     if (readPoint.hasExpired) this.#counts.count("query before a removal");
@@ -362,7 +368,8 @@ export class SearchModel {
     this.#note(["on both engines:", ...words]);
     const [busy, quiet] = this.#clients.map(({ engine }) => answer(engine, words));
     const bytesOf = (out: ReplyWriter): string => out.buffer.toString("latin1", 0, out.length);
-    assert.equal(bytesOf(busy!), bytesOf(quiet!));
+    // If several rows of an aggregation fail, the error is that of the first one that a member visits.
+    if (busy!.errors === 0 || quiet!.errors === 0) assert.equal(bytesOf(busy!), bytesOf(quiet!));
     this.#check(words, quiet!, readPointOf(this.#busy.engine, words[1]!, { revision: 0, timeMs: 0 }));
   }
 
