@@ -1,4 +1,5 @@
 import { KvorumError } from "../base/errors.ts";
+import { halfSipHash } from "../base/hash/half-sip-hash.ts";
 import { limits } from "../base/limits.ts";
 import type { Clock } from "../platform/clock.ts";
 import type { Cursor, UserCursors } from "../protocol/command-observer.ts";
@@ -18,14 +19,15 @@ export class Cursors {
   readonly #bytesMax: number;
   readonly #entries = new Map<number, Entry>();
   #bytes = 0;
-  /** IDs count up from a random number, so that an ID of another member, or from before a restart, is unknown here. */
+  /** IDs count up from a hash of the run ID and the time, so that an ID of another member, or from before a restart, is unknown here. */
   #lastId: number;
 
-  /** `runId` is random and hexadecimal. `workingBytesMax` is the memory that one command may use. */
+  /** `workingBytesMax` is the memory that one command may use. */
   constructor(clock: Clock, runId: string, workingBytesMax: number) {
     this.#clock = clock;
     this.#bytesMax = Math.min(limits.cursorBytesMax, Math.floor(workingBytesMax / 2));
-    this.#lastId = Number.parseInt(runId.slice(0, 12), 16) % idMax;
+    const seed = Uint8Array.from(Buffer.from(`${runId} ${clock.wallMs()}`));
+    this.#lastId = halfSipHash(0, 0, new DataView(seed.buffer), 0, seed.length);
   }
 
   of(user: string): UserCursors {

@@ -61,7 +61,7 @@ function kindOf(words: readonly RequestArgument[]): OperationKind {
   return row?.route === "write" && mayBeNumbered(row) ? "write" : "plain";
 }
 
-/** Whether a read opens or continues a cursor. Only one member has that, so all such reads go to the leader. */
+/** Whether a read opens or continues a cursor. Only one member has that, so all such reads try the leader first. */
 function usesCursor({ name, reaches }: Definition, words: readonly RequestArgument[]): boolean {
   return (
     reaches === "readsCursor" ||

@@ -24,7 +24,7 @@ import { aborts } from "./aborts.ts";
 import { CrossShardRunner } from "./cross-shard-runner.ts";
 import { Deadlines } from "./deadlines.ts";
 import type { Operation, Owner } from "./operation.ts";
-import { outcomeOf } from "./outcome.ts";
+import { isUnknownCursor, outcomeOf } from "./outcome.ts";
 import { Retries } from "./retries.ts";
 import type { Opening } from "./session.ts";
 import { ShardSessions } from "./shard-sessions.ts";
@@ -360,8 +360,19 @@ export class Dispatcher implements Owner {
         // A split that this client does not know of may have separated the keys.
         if (reply.code === "CROSSSLOT" && !operation.isInDoubt && this.#crossShard.divides(operation))
           this.#sessions.release(operation);
+        else if (operation.kind === "harmless" && isUnknownCursor(reply)) this.#findCursor(operation);
         else operation.fail(operation.lastError);
     }
+  }
+
+  /** Tries the next member. A cursor stays where it was opened, which may be a seed or a former leader. */
+  #findCursor(operation: Operation): void {
+    const asked = [...(operation.withoutCursor ?? []), operation.node!];
+    operation.withoutCursor = asked;
+    const { cluster } = operation.shard!;
+    const next = [...cluster.healthy, ...cluster.nodes].find((node) => !asked.includes(node) && !node.isBackingOff);
+    if (next === undefined || operation.attempts > 2 * (cluster.nodes.length + promptTries)) operation.fail(operation.lastError!);
+    else this.#sendTo(operation, next, operation.sentUnder);
   }
 
   /**

@@ -66,6 +66,8 @@ export class Operation extends Expirable implements PendingRequest, NumberedWrit
   attempts = 0;
   /** The number of the last attempt that followed a redirect. */
   redirectedAttempt = 0;
+  /** The nodes that do not have the cursor that the operation names. */
+  withoutCursor: ClientNode[] | undefined;
   /** Whether an attempt has an unknown outcome, so that the write may have been applied. */
   isInDoubt = false;
   /** Whether the operation is counted in `node.inFlight`. */

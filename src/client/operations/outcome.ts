@@ -76,3 +76,8 @@ export function outcomeOf({ code, message }: ReplyError, runsScript: boolean = f
   if (message.startsWith("NOSCRIPT No matching script")) return { type: "noScript" };
   return byCode.get(code) ?? final;
 }
+
+/** Whether a reply says that the node does not have the cursor of FT.CURSOR READ or DEL. */
+export function isUnknownCursor({ message }: ReplyError): boolean {
+  return /^Cursor (not found|does not exist)/.test(message);
+}
