@@ -89,6 +89,8 @@ export function boundsAtRest(nodes: number): Bounds {
     "UserStats.users": limits.userStatsMax,
     "Stats.errors": limits.errorCodesMax + 1,
     "Users.compiled": limits.usersMax,
+    "Cursors.entries": limits.cursorsMax,
+    "Cursors.bytes": limits.cursorBytesMax,
     // Each abort takes one time limit, and removes the offenders whose last abort is two maximum delays ago.
     "Throttle.offenders": 2 * limits.throttleFactorMax,
 

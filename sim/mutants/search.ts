@@ -50,4 +50,22 @@ export const search: readonly Mutant[] = [
     right: "age || index.compareKeys(a.id, b.id)",
     wrong: "a.id - b.id",
   },
+  {
+    name: "rows-in-local-order",
+    bug: "An aggregation orders documents by their local IDs, so members differ in LIMIT and FIRST_VALUE.",
+    rule,
+    foundBy: ["simulator"],
+    file: "search/aggregation/aggregate.js",
+    right: "index.revisionOf(idOf(a)) - index.revisionOf(idOf(b))",
+    wrong: "idOf(a) - idOf(b)",
+  },
+  {
+    name: "cursor-read-twice",
+    bug: "The ID of a cursor stays valid after its read, so a client that keeps it gets the same rows again.",
+    rule,
+    foundBy: ["simulator"],
+    file: "engine/commands/search/cursor.js",
+    right: "!cursors.delete(id)",
+    wrong: "!cursors.find(id)",
+  },
 ];

@@ -32,43 +32,47 @@ async function startShop() {
   return { follower, [Symbol.asyncDispose]: () => cluster[Symbol.asyncDispose]() };
 }
 
-for (const RESP of [2, 3] as const) test(`node-redis aggregates and reads cursors at a follower with RESP${RESP}`, async () => {
-  await using shop = await startShop();
-  const client = await createClient({ url: `redis://${shop.follower.address}`, RESP }).connect();
-  using _ = { [Symbol.dispose]: () => client.destroy() };
-  const { ft } = client;
-  const plain = (value: unknown): unknown => JSON.parse(JSON.stringify(value));
-  const grouped = await ft.aggregate("items", "*", {
-    STEPS: [
-      {
-        type: "GROUPBY",
-        properties: "@kind",
-        REDUCE: [
-          { type: "AVG", property: "@price", AS: "mean" },
-          { type: "TOLIST", property: "@name", AS: "names" },
-        ],
-      },
-      { type: "SORTBY", BY: { BY: "@mean", DIRECTION: "DESC" }, MAX: 1 },
-    ],
-  });
-  assert.deepEqual(plain(grouped), {
- warnings: [], total: 2, results: [{ kind: "b", mean: "3", names: ["blue", "red"] }] });
+for (const RESP of [2, 3] as const)
+  test(`node-redis aggregates and reads cursors at a follower with RESP${RESP}`, async () => {
+    await using shop = await startShop();
+    const client = await createClient({ url: `redis://${shop.follower.address}`, RESP }).connect();
+    using _ = { [Symbol.dispose]: () => client.destroy() };
+    const { ft } = client;
+    const plain = (value: unknown): unknown => JSON.parse(JSON.stringify(value));
+    const grouped = await ft.aggregate("items", "*", {
+      STEPS: [
+        {
+          type: "GROUPBY",
+          properties: "@kind",
+          REDUCE: [
+            { type: "AVG", property: "@price", AS: "mean" },
+            { type: "TOLIST", property: "@name", AS: "names" },
+          ],
+        },
+        { type: "SORTBY", BY: { BY: "@mean", DIRECTION: "DESC" }, MAX: 1 },
+      ],
+    });
+    assert.deepEqual(plain(grouped), {
+      warnings: [],
+      total: 2,
+      results: [{ kind: "b", mean: "3", names: ["blue", "red"] }],
+    });
 
-  let page = await ft.aggregateWithCursor("items", "*", { LOAD: "@price", COUNT: 2, MAXIDLE: 60_000 });
-  const rows = [...page.results];
-  while (page.cursor !== 0) {
-    page = await ft.cursorRead("items", page.cursor, { COUNT: 3 });
-    rows.push(...page.results);
-  }
-  assert.deepEqual(
-    plain(rows),
-    [..."012345"].map((price) => ({ price })),
-  );
-  assert.equal(
-    await ft.cursorDel("items", (await ft.aggregateWithCursor("items", "*", { COUNT: 1 })).cursor),
-    "OK",
-  );
-});
+    let page = await ft.aggregateWithCursor("items", "*", { LOAD: "@price", COUNT: 2, MAXIDLE: 60_000 });
+    const rows = [...page.results];
+    while (page.cursor !== 0) {
+      page = await ft.cursorRead("items", page.cursor, { COUNT: 3 });
+      rows.push(...page.results);
+    }
+    assert.deepEqual(
+      plain(rows),
+      [..."012345"].map((price) => ({ price })),
+    );
+    assert.equal(
+      await ft.cursorDel("items", (await ft.aggregateWithCursor("items", "*", { COUNT: 1 })).cursor),
+      "OK",
+    );
+  });
 
 test("the pipelines of redis-py, RedisVL and Spring AI have their results", async () => {
   await using shop = await startShop();

@@ -370,8 +370,11 @@ export class Dispatcher implements Owner {
     const asked = [...(operation.withoutCursor ?? []), operation.node!];
     operation.withoutCursor = asked;
     const { cluster } = operation.shard!;
-    const next = [...cluster.healthy, ...cluster.nodes].find((node) => !asked.includes(node) && !node.isBackingOff);
-    if (next === undefined || operation.attempts > 2 * (cluster.nodes.length + promptTries)) operation.fail(operation.lastError!);
+    const next = [...cluster.healthy, ...cluster.nodes].find(
+      (node) => !asked.includes(node) && !node.isBackingOff,
+    );
+    if (next === undefined || operation.attempts > 2 * (cluster.nodes.length + promptTries))
+      operation.fail(operation.lastError!);
     else this.#sendTo(operation, next, operation.sentUnder);
   }
 

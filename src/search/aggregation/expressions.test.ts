@@ -92,7 +92,7 @@ test("functions of numbers, strings and places", () => {
   });
 });
 
-test("functions of times", () => {
+test("functions of times", async () => {
   const time = "1709212455";
   check({
     [`timefmt(${time})`]: "2024-02-29T13:14:15Z",
@@ -109,7 +109,7 @@ test("functions of times", () => {
     "parsetime('2024-060', '%Y-%j')": 1_709_164_800,
     "parsetime('2024-13-01', '%F')": null,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: -30e9, max: 250e9 }), (seconds) => {
       const text = new Date(1_000 * seconds).toISOString().replace(".000", "");
       assert.equal(evaluate(`timefmt(${seconds})`), text);
@@ -118,7 +118,7 @@ test("functions of times", () => {
   );
 });
 
-test("any text has a value or a SearchError", () => {
+test("any text has a value or a SearchError", async () => {
   const literals = [
     ...[...properties.keys()].map((name) => `@${name}`),
     ..."0 -1 .5 inf -inf 1e308 8.64e12 -8.64e12 NULL '' '%' '%G%V%c' '%s' '1,2'".split(" "),
@@ -140,7 +140,7 @@ test("any text has a value or a SearchError", () => {
   const tokens = fc.array(fc.constantFrom(...literals, ...operators, ...functions, ..."()!,@'\"\\ \xff\n"), {
     maxLength: 30,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.oneof(
         valid,
@@ -174,7 +174,7 @@ test("depth and size are bounded, and a long chain is not deep", () => {
   assert.throws(() => evaluate("1".repeat(2 * half + 1)), { message: /^TOO_LARGE .* bytes/ });
 });
 
-test("a sum is rounded once, so that it does not depend on the order", () => {
+test("a sum is rounded once, so that it does not depend on the order", async () => {
   const total = (numbers: readonly number[]): number => {
     const sum = new ExactSum();
     for (const number of numbers) sum.add(number);
@@ -186,7 +186,7 @@ test("a sum is rounded once, so that it does not depend on the order", () => {
       fc.constantFrom(-106, -54, -53, -52, 0, 1, 53),
     )
     .map(([digits, power]) => digits * 2 ** power);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(number), (numbers) => assert.equal(total(numbers), exactSum(numbers))),
     { numRuns: 3_000 },
   );

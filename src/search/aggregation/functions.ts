@@ -11,10 +11,8 @@ export type Builtin = readonly [
 ];
 
 const isoFormat = "%FT%TZ";
-/** Steps (engine/costs.ts) to create a string or format a number, to convert a date, and for each byte of a time format. */
+/** Steps (engine/costs.ts) to create a string or format a number. */
 const stepsPerString = 200;
-const stepsPerDate = 4_000;
-const stepsPerFormatByte = 1_000;
 
 /** The functions whose arguments are all evaluated first. The parser has `exists`, `case` and `matched_terms`. */
 export const builtins: ReadonlyMap<string, Builtin> = new Map<string, Builtin>([
@@ -36,7 +34,7 @@ export const builtins: ReadonlyMap<string, Builtin> = new Map<string, Builtin>([
   ["to_number", [1, 1, ([value]) => operandOf(value)]],
   ["to_str", [1, 1, ([value]) => textOf(value)]],
   ["timefmt", [1, 2, timeText]],
-  ["parsetime", [1, 2, ([text, form], work) => parseTime(stringOf(text), timeFormatOf(form, work))]],
+  ["parsetime", [1, 2, ([text, form = isoFormat], work) => parseTime(stringOf(text), stringOf(form), work)]],
   ["minute", roundingTime(60)],
   ["hour", roundingTime(3_600)],
   ["day", roundingTime(secondsPerDay)],
@@ -132,15 +130,9 @@ function timeOf(value: Value | undefined, min: number): number | undefined {
   return time !== undefined && time >= min && time <= secondsMax ? Math.trunc(time) : undefined;
 }
 
-function timeFormatOf(value: Value | undefined, work: RowWork): string {
-  const form = value === undefined ? isoFormat : stringOf(value);
-  work.spend(stepsPerDate + form.length * stepsPerFormatByte);
-  return form;
-}
-
-function timeText([value, form]: readonly Value[], work: RowWork): Value {
-  const [time, template] = [timeOf(value, -secondsMax), timeFormatOf(form, work)];
-  return time === undefined ? null : formatTime(time, template) || null;
+function timeText([value, form = isoFormat]: readonly Value[], work: RowWork): Value {
+  const [time, template] = [timeOf(value, -secondsMax), stringOf(form)];
+  return time === undefined ? null : formatTime(time, template, work) || null;
 }
 
 function ofTime(compute: (time: number, work: RowWork) => number): Builtin {
@@ -156,10 +148,7 @@ function roundingTime(seconds: number): Builtin {
 }
 
 function ofDay(read: (day: Day, time: number) => number): Builtin {
-  return ofTime((time, work) => {
-    work.spend(stepsPerDate);
-    return read(dayOf(time), time);
-  });
+  return ofTime((time, work) => read(dayOf(time, work), time));
 }
 
 /** Returns the meters between two places, each of which is two numbers or one string. It is NaN for other arguments. */

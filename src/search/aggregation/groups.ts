@@ -1,7 +1,7 @@
 import type { Steps } from "../evaluation/context.ts";
 import { holdRow } from "./kept-rows.ts";
 import type { Accumulator, Grouping, RowContext } from "./pipeline.ts";
-import { identityOf, isList, type Row, type Value } from "./rows.ts";
+import { isList, keyOf, type Row, type Value } from "./rows.ts";
 
 interface Group {
   readonly values: readonly Value[];
@@ -13,6 +13,8 @@ export class Groups {
   readonly #context: RowContext;
   readonly #grouping: Grouping;
   readonly #groups = new Map<Value, Group>();
+  /** The values of the current row. */
+  readonly #values: Value[] = [];
 
   constructor(context: RowContext, grouping: Grouping) {
     this.#context = context;
@@ -20,26 +22,27 @@ export class Groups {
   }
 
   add(row: Row): void {
-    const values = this.#grouping.slots.map((slot) => row[slot] ?? null);
+    const { slots } = this.#grouping;
+    const values = this.#values;
+    for (let at = 0; at < slots.length; at++) values[at] = row[slots[at]!] ?? null;
     this.#addForElements(row, values);
   }
 
   #addForElements(row: Row, values: readonly Value[]): void {
-    const { work } = this.#context;
-    work.spend(stepsPerValue * (1 + values.length + this.#grouping.reducers.length));
-    const at = values.findIndex(isList);
-    if (at < 0) {
-      for (const accumulator of this.#groupOf(values).accumulators) accumulator.add(row);
+    this.#context.work.spend(stepsPerValue * (1 + values.length + this.#grouping.reducers.length));
+    for (let at = 0; at < values.length; at++) {
+      const list = values[at];
+      if (!isList(list)) continue;
+      for (const element of list.length === 0 ? [null] : list)
+        this.#addForElements(row, values.with(at, element));
       return;
     }
-    const list = values[at] as readonly Value[];
-    for (const element of list.length === 0 ? [null] : list)
-      this.#addForElements(row, values.with(at, element));
+    for (const accumulator of this.#groupOf(values).accumulators) accumulator.add(row);
   }
 
   #groupOf(values: readonly Value[]): Group {
     const context = this.#context;
-    const key = keyOf(values);
+    const key = values.length === 0 ? 0 : keyOf(values.length === 1 ? values[0]! : values);
     if (typeof key === "string") context.work.spend(key.length);
     let group = this.#groups.get(key);
     if (group === undefined) {
@@ -68,13 +71,6 @@ export class Groups {
       if (context.isDue()) yield;
     }
   }
-}
-
-/** Returns a primitive that only equal values share. The common single string or number needs no new string. */
-function keyOf(values: readonly Value[]): Value {
-  const [value = null] = values;
-  const isPlain = typeof value === "number" || (typeof value === "string" && !value.startsWith("["));
-  return values.length === 1 && isPlain ? value : identityOf(values);
 }
 
 /** Steps (engine/costs.ts) to look up or reduce one value, and to create a group or an accumulator. */

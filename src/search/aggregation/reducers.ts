@@ -15,6 +15,7 @@ import {
   entriesOf,
   identityOf,
   isList,
+  keyOf,
   numberOf,
   type Row,
   type SortKey,
@@ -124,7 +125,7 @@ class Distinct implements Accumulator {
   readonly #context: RowContext;
   readonly #slot: number;
   readonly #isListed: boolean;
-  readonly #values = new Map<number | string, Value>();
+  readonly #values = new Map<Value, Value>();
 
   constructor(context: RowContext, slot: number, isListed: boolean) {
     this.#context = context;
@@ -142,9 +143,9 @@ class Distinct implements Accumulator {
     if (value === null) return;
     const bytes = bytesOf(value);
     this.#context.work.spend(stepsPerValue + bytes);
-    const key = typeof value === "number" ? value : identityOf(value);
+    const key = keyOf(value);
     if (this.#values.has(key)) return;
-    this.#context.hold(entryBytes + 2 * bytes);
+    this.#context.hold(entryBytes + (key === value ? bytes : 2 * bytes));
     this.#values.set(key, value === 0 ? 0 : value);
   }
 

@@ -100,6 +100,12 @@ export function identityOf(value: Value): string {
   return `${identity}]`;
 }
 
+/** Returns a key of a Map that only equal values share. A number, and almost every string, is its own key. */
+export function keyOf(value: Value): Value {
+  const isPlain = typeof value === "string" ? value.charCodeAt(0) !== 0 : typeof value === "number";
+  return isPlain ? value : `\0${identityOf(value)}`;
+}
+
 /** Estimates the memory of a value or a row. */
 export function bytesOf(value: Value | Row | undefined): number {
   if (typeof value === "string") return scalarBytes + value.length;

@@ -1,8 +1,15 @@
 import { unsupported } from "../errors.ts";
 import { shown } from "../syntax/errors.ts";
+import type { RowWork } from "./rows.ts";
 
 /** A day of the calendar. Like all times here, it is in UTC. */
-export type Day = Pick<Temporal.PlainDate, "year" | "month" | "day" | "dayOfWeek" | "dayOfYear">;
+export type Day = Pick<
+  Temporal.PlainDate,
+  "year" | "month" | "day" | "dayOfWeek" | "dayOfYear" | "weekOfYear" | "yearOfWeek"
+>;
+
+/** Returns a part of a time. `time` is the number of seconds since midnight. */
+type Reader<Part> = (day: Day, time: number, unix: number) => Part;
 
 export const secondsPerDay = 86_400;
 /** The range of Temporal. */
@@ -11,41 +18,55 @@ export const secondsMax: number = 100_000_000 * secondsPerDay;
 /** Temporal takes microseconds for a date, and most rows of an aggregation share their day with others. */
 const recentDays = new Map<number, Day>();
 const recentDaysMax = 8_192;
+/** The rows of an aggregation usually have the same format. */
+let lastFormat: { readonly text: string; readonly parts: readonly Reader<string>[] } | undefined;
+
+/** Steps (engine/costs.ts) to convert a date, to parse one byte of a format, and to format one directive. */
+const stepsPerDate = 5_000;
+const stepsPerFormatByte = 1_000;
+const stepsPerDirective = 150;
 
 /** Returns the day of a Unix time. */
-export function dayOf(seconds: number): Day {
+export function dayOf(seconds: number, work: RowWork): Day {
   const days = Math.floor(seconds / secondsPerDay);
   let found = recentDays.get(days);
   if (found === undefined) {
-    const { year, month, day, dayOfWeek, dayOfYear } = dateOf(seconds);
-    found = { year, month, day, dayOfWeek, dayOfYear };
+    work.spend(stepsPerDate);
+    const date = new Temporal.PlainDate(1970, 1, 1).add({ days });
+    const { year, month, day, dayOfWeek, dayOfYear, weekOfYear, yearOfWeek } = date;
+    found = { year, month, day, dayOfWeek, dayOfYear, weekOfYear, yearOfWeek };
     if (recentDays.size === recentDaysMax) recentDays.clear();
     recentDays.set(days, found);
   }
   return found;
 }
 
-function dateOf(seconds: number): Temporal.PlainDate {
-  return new Temporal.PlainDate(1970, 1, 1).add({ days: Math.floor(seconds / secondsPerDay) });
+/** Formats a Unix time in whole seconds like strftime in the C locale. */
+export function formatTime(seconds: number, format: string, work: RowWork): string {
+  work.spend(stepsPerDirective * format.length);
+  if (lastFormat?.text !== format) {
+    work.spend(stepsPerFormatByte * format.length);
+    lastFormat = { text: format, parts: [...expanded(format).matchAll(formatTokens)].map(formatterOf) };
+  }
+  const day = dayOf(seconds, work);
+  const time = seconds - Math.floor(seconds / secondsPerDay) * secondsPerDay;
+  return lastFormat.parts.map((part) => part(day, time, seconds)).join("");
 }
 
-/** Formats a Unix time in whole seconds like strftime in the C locale. */
-export function formatTime(seconds: number, format: string): string {
-  const day = dayOf(seconds);
-  const time = seconds - Math.floor(seconds / secondsPerDay) * secondsPerDay;
-  return expanded(format).replace(directives, (directive, flag: string, letter: string) => {
-    const [width, read] = numbers[letter] ?? [];
-    if (read === undefined) return (names[letter] ?? rejected(directive))(day, time);
-    const padding = flag === "_" || (flag === "" && "ekl".includes(letter)) ? " " : "0";
-    return String(read(day, time, seconds)).padStart(flag === "-" ? 0 : width!, padding);
-  });
+function formatterOf([token, flag, letter]: RegExpExecArray): Reader<string> {
+  if (letter === undefined) return () => token;
+  const [width = 0, read] = numbers[letter] ?? [];
+  if (read === undefined) return names[letter] ?? rejected(token);
+  const padding = flag === "_" || (flag === "" && "ekl".includes(letter)) ? " " : "0";
+  return (day, time, unix) => String(read(day, time, unix)).padStart(flag === "-" ? 0 : width, padding);
 }
 
 /** Parses the start of a text like strptime in the C locale. Returns the Unix time, or null if the text does not fit. */
-export function parseTime(text: string, format: string): number | null {
+export function parseTime(text: string, format: string, work: RowWork): number | null {
+  work.spend(stepsPerDate + stepsPerFormatByte * format.length);
   const read: Record<string, number | undefined> = {};
   let rest = text;
-  for (const [token, letter] of expanded(format).matchAll(formatTokens)) {
+  for (const [token, , letter] of expanded(format).matchAll(formatTokens)) {
     if (token !== "%%" && (letter !== undefined || token.trim() === "")) rest = rest.trimStart();
     if (letter === undefined || letter === "%") {
       const literal = letter ?? token.trim();
@@ -71,15 +92,14 @@ export function parseTime(text: string, format: string): number | null {
 
 /** Replaces the directives that stand for other text. */
 function expanded(format: string): string {
-  return format.replace(directives, (directive, _, letter: string) => abbreviations[letter] ?? directive);
+  return format.replace(formatTokens, (token, _, letter: string = "") => abbreviations[letter] ?? token);
 }
 
 function rejected(directive: string): never {
   throw unsupported(`the time format \`${shown(directive)}\``, "use the directives of strftime");
 }
 
-const directives = /%([-_0]?)[EO]?(.?)/gs;
-const formatTokens = /%[-_0]?[EO]?(.?)|[^%]/gs;
+const formatTokens = /%([-_0]?)[EO]?(.?)|[^%]/gs;
 const months = "January February March April May June July August September October November December".split(
   " ",
 );
@@ -101,13 +121,12 @@ const abbreviations: ByLetter<string> = {
   X: "%H:%M:%S",
 };
 
-/** `time` is the number of seconds since midnight. */
-const numbers: ByLetter<readonly [width: number, read: (day: Day, time: number, unix: number) => number]> = {
+const numbers: ByLetter<readonly [width: number, read: Reader<number>]> = {
   C: [2, ({ year }) => Math.floor(year / 100)],
   d: [2, ({ day }) => day],
   e: [2, ({ day }) => day],
-  g: [2, (_, __, unix) => dateOf(unix).yearOfWeek! % 100],
-  G: [1, (_, __, unix) => dateOf(unix).yearOfWeek!],
+  g: [2, ({ yearOfWeek }) => yearOfWeek! % 100],
+  G: [1, ({ yearOfWeek }) => yearOfWeek!],
   H: [2, (_, time) => Math.floor(time / 3_600)],
   I: [2, (_, time) => Math.floor(time / 3_600) % 12 || 12],
   j: [3, ({ dayOfYear }) => dayOfYear],
@@ -119,14 +138,14 @@ const numbers: ByLetter<readonly [width: number, read: (day: Day, time: number, 
   S: [2, (_, time) => time % 60],
   u: [1, ({ dayOfWeek }) => dayOfWeek],
   U: [2, ({ dayOfYear, dayOfWeek }) => Math.floor((dayOfYear + 6 - (dayOfWeek % 7)) / 7)],
-  V: [2, (_, __, unix) => dateOf(unix).weekOfYear!],
+  V: [2, ({ weekOfYear }) => weekOfYear!],
   w: [1, ({ dayOfWeek }) => dayOfWeek % 7],
   W: [2, ({ dayOfYear, dayOfWeek }) => Math.floor((dayOfYear + 7 - dayOfWeek) / 7)],
   y: [2, ({ year }) => year % 100],
   Y: [1, ({ year }) => year],
 };
 
-const names: ByLetter<(day: Day, time: number) => string> = {
+const names: ByLetter<Reader<string>> = {
   a: ({ dayOfWeek }) => weekdays[dayOfWeek - 1]!.slice(0, 3),
   A: ({ dayOfWeek }) => weekdays[dayOfWeek - 1]!,
   b: ({ month }) => months[month - 1]!.slice(0, 3),
