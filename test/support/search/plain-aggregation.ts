@@ -66,7 +66,7 @@ class Pipeline {
   constructor(schema: Schema, documents: readonly StoredDocument[], query: Words) {
     this.#schema = schema;
     const request = parseRequest(
-      query.filter((word) => word !== "ADDSCORES"),
+      query.map((word) => (word === "ADDSCORES" ? "WITHSCORES" : word)),
       schema,
     );
     const matches = new PlainEvaluation(schema, documents).matches(request);
