@@ -49,7 +49,7 @@ export const uncomparedCommands: readonly Maker[] = [
     FT.CREATE index PREFIX 2 { -{ SCHEMA a TAG b TEXT f NUMERIC; FT.SEARCH index *; FT.SEARCH index -a NOCONTENT
     FT.AGGREGATE index * GROUPBY 1 @a REDUCE SUM 1 @f; FT.CURSOR READ index 1; FT.CURSOR DEL index 1
     FT.ALTER index SCHEMA ADD c TAG; FT.ALIASADD alias index; FT.ALIASUPDATE alias index; FT.ALIASDEL alias
-    FT.TAGVALS index a; FT.CONFIG GET *; FT.INFO index; FT._LIST; FT.DROPINDEX index`,
+    FT.ALIASLIST index; FT.TAGVALS index a; FT.CONFIG GET *; FT.INFO index; FT._LIST; FT.DROPINDEX index`,
   ),
   ...makersOf(
     1,

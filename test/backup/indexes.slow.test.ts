@@ -12,7 +12,7 @@ async function output(...args: readonly string[]): Promise<string> {
   return stdout;
 }
 
-test("a backup and a point-in-time restore keep the indexes of their time", async () => {
+test("a backup and a point-in-time restore keep the indexes and aliases of their time", async () => {
   using folder = new TemporaryFolder();
   const [source, backup] = [join(folder.path, "source"), join(folder.path, "backup.kvorum")];
   {
@@ -20,6 +20,7 @@ test("a backup and a point-in-time restore keep the indexes of their time", asyn
     using client = await RawClient.connect(node.port);
     const run = (...lines: readonly string[]) => client.pipeline(lines.map((line) => line.split(" ")));
     await run("FT.CREATE books PREFIX 1 book: SCHEMA title TEXT", "HSET book:1 title dunes");
+    await run("FT.ALIASADD shelf books", "FT.ALTER shelf SCHEMA ADD title AS name TAG");
     await output("backup", backup, "-c", `127.0.0.1:${node.port}`);
     await run("FT.CREATE years PREFIX 1 book: SCHEMA year NUMERIC", "HSET book:2 title dune year 1965");
     assert.deepEqual(await run("FT.DROPINDEX books DD", "DBSIZE"), ["OK", 0]);
@@ -35,7 +36,7 @@ test("a backup and a point-in-time restore keep the indexes of their time", asyn
     using client = await RawClient.connect(node.port);
     assert.deepEqual(((await client.call("FT._LIST")) as string[]).sort(), indexes);
     assert.deepEqual(
-      await client.call("FT.SEARCH", "books", "dune", "NOCONTENT", "SORTBY", "title", "DESC"),
+      await client.call("FT.SEARCH", "shelf", "dune", "NOCONTENT", "SORTBY", "name", "DESC"),
       found,
     );
   }

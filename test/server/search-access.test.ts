@@ -25,7 +25,7 @@ async function start(rules: string) {
 
 test("each command needs its access to all prefixes, however it is sent", async () => {
   const commands = {
-    read: ["FT.SEARCH i *", "FT.INFO i", "FT.TAGVALS i t"],
+    read: ["FT.SEARCH i *", "FT.INFO i", "FT.TAGVALS i t", "FT.ALIASLIST i"],
     write: ["FT.DROPINDEX i", "FT.DROPINDEX i DD"],
   };
   for (const [rules, prefixes, access] of [

@@ -14,6 +14,9 @@ export function newestWithin(command: Command, args: Arguments): Requirement {
   forEachNested(command, args, (each, eachArgs) => {
     const requirement = requirementOf(each, eachArgs, commandsById[each.id]);
     if (requirement.since > newest.since) newest = requirement;
+    // A prefix such as KVORUM FOR may be older than the command that follows it.
+    if (sinceOf(each.inner) > newest.since)
+      newest = { since: sinceOf(each.inner), what: each.inner.fullName };
   });
   return newest;
 }

@@ -3,6 +3,7 @@ import { stepsPerChange } from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { introducedIn } from "../../version.ts";
+import { requireIndex } from "./handler.ts";
 
 const since = introducedIn.indexChanges;
 
@@ -11,6 +12,7 @@ export const indexAliasCommands: EngineCommands = {
   "ft.aliasadd": { run: (x) => set(x, false), since, allocates: "elements", event: "none" },
   "ft.aliasupdate": { run: (x) => set(x, true), since, allocates: "elements", event: "none" },
   "ft.aliasdel": { run: remove, since, allocates: "none", event: "none" },
+  "ft.aliaslist": { run: list, since, allocates: "none", event: "none" },
 };
 
 function set(x: Execution, mayExist: boolean): void {
@@ -41,6 +43,14 @@ function remove(x: Execution): void {
     aliases.remove(alias);
     finish(x);
   }
+}
+
+function list(x: Execution): void {
+  const definition = requireIndex(x);
+  if (definition === undefined) return;
+  const aliases = x.state.indexDefinitions.aliases.of(definition.name);
+  x.out.set(aliases.length);
+  for (const alias of aliases) x.out.bulkText(alias);
 }
 
 function finish(x: Execution): void {

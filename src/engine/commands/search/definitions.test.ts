@@ -76,6 +76,7 @@ test("an alias stands for its index in every command, and goes with it", () => {
     '["a", "b"]',
   );
   assert.equal(found("live"), '[1, "b:1"]');
+  assert.equal(run("FT.ALIASADD again b; FT.ALIASLIST b"), '["again", "live"]');
   assert.equal(run("FT.TAGVALS live t"), '["y"]');
   assert.match(run("FT.INFO live"), /^\[index_name, b,/);
   assert.equal(run("FT.DROPINDEX other DD; EXISTS a:1 b:1"), "1");
