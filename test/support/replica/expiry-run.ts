@@ -10,7 +10,7 @@ import {
 } from "../../../sim/run/expiry/examples.ts";
 import type { Limits } from "../../../sim/run/low-limits.ts";
 import { engineVersionMax } from "../../../src/engine/version.ts";
-import type { EngineClient, Word } from "../engine/harness.ts";
+import { commandOf, type EngineClient, type Word } from "../engine/harness.ts";
 import { encoded } from "../etcd/engine-calls.ts";
 import { ReadRun } from "./read-run.ts";
 
@@ -133,6 +133,9 @@ export function assertSame(
   assert.deepEqual(wrong, []);
 }
 
+/** Executes each read in a transaction, unless it is not allowed there. */
 export function inTransactions(store: EngineClient, reads: readonly Read[]): string[] {
-  return reads.map((read) => store.transaction(read).join());
+  return reads.map((read) =>
+    commandOf(read).flags.includes("no_multi") ? store.run(...read) : store.transaction(read).join(),
+  );
 }
