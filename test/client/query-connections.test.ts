@@ -23,6 +23,7 @@ for (const options of [{}, { consistency: "linearizable" }] as const)
     await using client = new KvClient({ addresses: server.address, silence: 60_000, ...options });
     assert.equal(await client.get("key"), "quick");
     const waiting = [client.call("FT.SEARCH", "a", "slow"), client.call("ft.info", "slow")];
+    await until(() => server.commands.filter((words) => words.includes("slow")).length === 2);
     assert.equal(await client.call("FT.SEARCH", "a", "word"), "quick");
 
     const connections = server.connections;
@@ -36,7 +37,7 @@ for (const options of [{}, { consistency: "linearizable" }] as const)
     assert.deepEqual(new Set(await Promise.all(waiting)), new Set(["late"]));
   });
 
-test("sequential queries share one connection, and concurrent ones a few", async () => {
+test("queries share one connection, unless concurrent ones have different indexes", async () => {
   await using server = (await holdingServer()).server;
   await using client = new KvClient(server.address);
   const query = (n: number): Promise<unknown> => client.call("FT.SEARCH", `index${n}`, "word");
@@ -44,6 +45,7 @@ test("sequential queries share one connection, and concurrent ones a few", async
   await client.connect();
   const before = server.connections;
   for (let n = 0; n < 20; n++) await query(n);
+  await Promise.all(Array.from({ length: 20 }, () => query(0)));
   assert.equal(server.connections, before);
   await Promise.all(Array.from({ length: 500 }, (_, n) => query(n)));
   assert.equal(server.connections, before + limits.queryConnectionsMax - 1);

@@ -193,6 +193,11 @@ class Connection {
     return this.#waiting.size;
   }
 
+  /** Whether all pending commands were issued in this tick, so that the server has received none of them. */
+  get isCollecting(): boolean {
+    return this.#unsent === this.#waiting.size;
+  }
+
   /** The request that gets the next reply. */
   get oldest(): PendingRequest | undefined {
     return this.#waiting.peek();

@@ -38,6 +38,11 @@ export class Lane {
     return (this.#connection?.inFlight ?? 0) + this.#waiting.length;
   }
 
+  /** See `Connection.isCollecting`. */
+  get isCollecting(): boolean {
+    return this.#connection?.isCollecting === true;
+  }
+
   /** The request that gets the next reply. */
   get oldest(): PendingRequest | undefined {
     return this.#connection?.oldest ?? this.#waiting[0];
