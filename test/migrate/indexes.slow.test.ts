@@ -132,6 +132,35 @@ test("--follow copies indexes that are created, replaced or dropped meanwhile", 
   assert.equal(await target.indexNames(), "books,later,own,taken");
 });
 
+test("--follow copies aliases and added fields, and leaves the aliases of the destination alone", async () => {
+  const vectors = "FT.CREATE vectors SCHEMA v VECTOR FLAT 6 TYPE FLOAT64 DIM 2 DISTANCE_METRIC L2";
+  const aliases = ["live", "gone", "kept"].map((alias) => `FT.ALIASADD ${alias} books`);
+  await using source = await Node.start(books, book, vectors, "FT.CREATE old SCHEMA a TAG", ...aliases);
+  await using target = await Node.start();
+  const aliasesOf = async (name: string): Promise<string> =>
+    [...((await target.call(`FT.ALIASLIST ${name}`)) as Iterable<unknown>)].join();
+  await using following = new Following(source, target);
+  await following.caughtUp();
+  assert.equal(await aliasesOf("books"), "gone,kept,live");
+
+  await target.run("FT.ALIASADD own vectors");
+  await source.run(
+    "FT.ALIASUPDATE live vectors",
+    "FT.ALIASDEL gone",
+    "FT.ALTER books SCHEMA ADD year NUMERIC",
+  );
+  await source.run("FT.DROPINDEX old", "FT.ALIASADD old books");
+  await following.finishAndVerify();
+  assert.equal(await target.indexNames(), "books,vectors");
+  assert.deepEqual([await aliasesOf("books"), await aliasesOf("vectors")], ["kept,old", "live,own"]);
+
+  await source.run("FT.ALIASUPDATE live books", "FT.CREATE own SCHEMA a TAG");
+  assert.match(
+    await imported(`redis://${source.address}`, target),
+    /^1 .*index own: in the cluster, it is an alias.*alias live: in the cluster, it stands for the index vectors/s,
+  );
+});
+
 const redisCli = requireProgram("redis-cli");
 
 test("RDB files have the definitions, and Redis and Valkey load them", redisCli, async () => {
@@ -139,7 +168,13 @@ test("RDB files have the definitions, and Redis and Valkey load them", redisCli,
   const [exported, synced] = ["export.rdb", "sync.rdb"].map((name) => join(folder.path, name));
   const odd = 'FT.CREATE h\xff" PREFIX 1 \xfe\r\n\x00 SCHEMA t AS \xfd TAG';
   const library = "#!lua name=lib\nredis.register_function('f',function() end)";
-  await using source = await Node.start(books, odd, book);
+  await using source = await Node.start(
+    books,
+    odd,
+    book,
+    "FT.ALTER books SCHEMA ADD n NUMERIC",
+    "FT.ALIASADD all books",
+  );
   await source.nodes.link(0).ask(["FUNCTION", "LOAD", library]);
   const { stderr } = await runKvorum(["export", exported!, "-c", source.address]);
   assert.match(stderr, /^warning: only kvorum import reads the search indexes/);
@@ -150,7 +185,7 @@ test("RDB files have the definitions, and Redis and Valkey load them", redisCli,
     assert.match(await imported(file, target), /^0 .*libraries loaded: 1\nsearch indexes created: books, h/s);
     assert.match(await imported(`redis://${source.address}`, target, "--verify"), /^0 /);
     assert.match(await imported(file, target, "--verify"), /^0 /);
-    await target.run("FT.DROPINDEX books", `${books} NOSTEM`);
+    await target.run("FT.DROPINDEX all", `${books} NOSTEM`);
     assert.match(await imported(file, target), /^1 not copied: the search index books: .*another definition/);
 
     for (const { path } of [redis, redis8, valkey9].filter(({ skip }) => !skip)) {

@@ -1,7 +1,12 @@
 import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
+import { encodeIndex, indexField } from "../../src/rdb/saved-index.ts";
+import { RdbWriter } from "../../src/rdb/write-file.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { ShardedProcesses } from "../support/sharded-processes.ts";
+import { TemporaryFolder } from "../support/temporary-folder.ts";
 
 const create = ["FT.CREATE", "i", "SCHEMA", "t", "TAG"];
 
@@ -41,6 +46,14 @@ test("an index and a second shard exclude each other, until the shards are merge
       ["-i: no such index", "-i: no such index", [], "-Unknown Index name"],
     );
   }
+
+  using folder = new TemporaryFolder();
+  const file = join(folder.path, "dump.rdb");
+  const saved = encodeIndex({ name: "i", words: create.slice(2), aliases: ["all"] });
+  writeFileSync(file, new RdbWriter(9, { [indexField]: saved }).end());
+  const imported = await cluster.run("import", file);
+  assert.equal(imported.code, 1);
+  assert.match(imported.stderr, /not copied: the search index i: .*sharded cluster/);
 
   assert.equal((await cluster.run("shard", "merge")).code, 0);
   assert.equal(await home.call(...create), "OK");

@@ -1,5 +1,5 @@
 import { KvorumError } from "../../base/errors.ts";
-import { ReplyError } from "../../protocol/reply.ts";
+import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { SavedIndex } from "../../rdb/saved-index.ts";
 import { type ClusterKeys, isUnsupported } from "../cluster-keys.ts";
 import { replyFieldsOf } from "../pages.ts";
@@ -40,7 +40,7 @@ export class IndexTransfer {
     return [
       ...(await unlistedIndexes(source, names.length)),
       ...(await problemsOf("index", new Set([...this.#copied.keys(), ...names]), async (name) => {
-        const problem = await this.#transferIndex(name, await definitionIn(source, name));
+        const problem = await this.#transferListed(source, name);
         if (problem !== "" || !this.#copied.has(name)) return problem;
         for (const alias of await this.#list(source, "FT.ALIASLIST", name)) aliases.set(alias, name);
         const hasSynonyms = !source.isKvorum && (await this.#list(source, "FT.SYNDUMP", name)).length > 0;
@@ -60,7 +60,7 @@ export class IndexTransfer {
     return problemsOf(
       "index",
       [...before, ...now].filter((name) => before.has(name) !== now.has(name)),
-      async (name) => this.#transferIndex(name, await definitionIn(source, name)),
+      async (name) => this.#transferListed(source, name),
     );
   }
 
@@ -77,11 +77,24 @@ export class IndexTransfer {
       this.#parts.report.skip(problem);
   }
 
+  async #transferListed(source: RedisSource, name: string): Promise<string> {
+    // The name of a dropped index may have become an alias, for which FT.INFO would describe another index.
+    return this.#transferIndex(
+      name,
+      this.#listed!.has(name) ? definitionIn(await infoOf(source, name)) : undefined,
+    );
+  }
+
   /** Resolves with the reason for a failure, or "". `wanted` is a result of `definitionIn`. */
   async #transferIndex(name: string, wanted: Definition | ReplyError | undefined): Promise<string> {
     const { cluster, report } = this.#parts;
     if (wanted instanceof ReplyError) return `it cannot be read in the source (${wanted.message})`;
-    let existing = await definitionIn(cluster, name);
+    const info = await infoOf(cluster, name);
+    if ((indexNameIn(info) ?? name) !== name)
+      return wanted === undefined
+        ? ""
+        : "in the cluster, it is an alias: remove that with FT.ALIASDEL, and import again";
+    let existing = definitionIn(info);
     if (existing instanceof ReplyError) {
       if (!isUnsupported(existing)) return `it cannot be read in the cluster (${existing.message})`;
       existing = undefined;
@@ -109,13 +122,12 @@ export class IndexTransfer {
     const before = this.#copiedAliases;
     this.#copiedAliases = new Map();
     return problemsOf("alias", new Set([...before.keys(), ...wanted.keys()]), async (alias) => {
-      const info = await this.#parts.cluster.call(0, ["FT.INFO", bytesOf(alias)]);
-      const existing = info instanceof ReplyError ? undefined : textOf(replyFieldsOf(info).index_name);
+      const existing = indexNameIn(await infoOf(this.#parts.cluster, alias));
       const isOwn = existing !== undefined && existing === before.get(alias);
       const index = wanted.get(alias);
       if (index === undefined) return isOwn ? this.#write("FT.ALIASDEL", alias) : "";
       if (existing !== undefined && existing !== index && !isOwn)
-        return `in the cluster, it refers to ${bytesOf(existing)}: change that with FT.ALIASUPDATE`;
+        return `in the cluster, it stands for the index ${bytesOf(existing)}: remove it there, and import again`;
       this.#copiedAliases.set(alias, index);
       return existing === index ? "" : this.#write(isOwn ? "FT.ALIASUPDATE" : "FT.ALIASADD", alias, index);
     });
@@ -164,9 +176,17 @@ function matches(a: Definition | undefined, b: Definition | undefined): boolean 
   return a !== undefined && b !== undefined && isSameDefinition(a, b);
 }
 
-/** Resolves with undefined if the server has no such index, and with an error if it cannot be read. */
-async function definitionIn(server: Server, name: string): Promise<Definition | ReplyError | undefined> {
-  const info = await server.call(0, ["FT.INFO", bytesOf(name)]);
+function infoOf(server: Server, name: string): Promise<Reply> {
+  return server.call(0, ["FT.INFO", bytesOf(name)]);
+}
+
+/** Returns the name of the index that a reply to FT.INFO describes. It differs from the argument if that is an alias. */
+function indexNameIn(info: Reply): string | undefined {
+  return info instanceof ReplyError ? undefined : textOf(replyFieldsOf(info).index_name);
+}
+
+/** Returns undefined if the server has no such index, and an error if it cannot be read. */
+function definitionIn(info: Reply): Definition | ReplyError | undefined {
   if (info instanceof ReplyError) return missingIndex.test(info.message) ? undefined : info;
   try {
     return definitionOf(info);
