@@ -39,6 +39,27 @@ function definitions(name: string, limits: NonNullable<Case["limits"]>): Case {
   };
 }
 
+/** Fills the cluster with aliases. Each short-lived client adds and removes one. */
+const aliases: Case = {
+  name: "aliases of search indexes",
+  limits: { searchAliasesMax: 500 },
+  stay: staySearching,
+  async fill(clients) {
+    const client = await clients.redis(create("aliased"));
+    const { length } = await untilRefused(client, /^-TOO_LARGE/, (i) => [
+      "FT.ALIASADD",
+      `all${i}`,
+      "aliased",
+    ]);
+    return { amount: length / 10, release: (operator) => operator.redis(["FT.DROPINDEX", "aliased"]) };
+  },
+  async visit(clients) {
+    const alias = `alias${clients.id}`;
+    await clients.redis(["FT.ALIASADD", alias, "shared"], ["FT.SEARCH", alias, "*"], ["FT.ALIASDEL", alias]);
+    return 1;
+  },
+};
+
 const documents: Case = {
   name: "search documents with ever new words",
   args: ["--maxmemory-scope", "data", "--maxmemory", "12mb"],
@@ -101,6 +122,7 @@ function cursors(name: string, limits: NonNullable<Case["limits"]>): Case {
 export const searchCases: Case[] = [
   definitions("search indexes", { searchIndexesMax: 1_000 }),
   definitions("search definitions", { searchDefinitionsHeapBytesMax: 2_000_000 }),
+  aliases,
   documents,
   cursors("search cursors", { cursorsMax: 1_000 }),
   cursors("rows of search cursors", { cursorBytesMax: 2_000_000 }),

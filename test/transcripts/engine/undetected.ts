@@ -35,6 +35,5 @@ export const undetected: Readonly<Record<string, string>> = {
   "copyGrowthLimits = 9": needsGrowthLimit,
   "deliveryGrowthLimits = 9": needsGrowthLimit,
   "savedAccesses = 11": "It adds the LRU or LFU statistics to snapshots, which are not replicated state.",
-  "indexChanges = 13": "No code reads it: the commands have `since: 13`.",
   "databaseLimits = 13": onlyProposals,
 };

@@ -37,7 +37,7 @@ export function requireIndex(x: Execution, at: number = 1): IndexDefinition | un
   return undefined;
 }
 
-export function noSuchIndex(name: string): string {
+function noSuchIndex(name: string): string {
   return `${name.slice(0, limits.searchNameBytesMax)}: no such index`;
 }
 

@@ -355,3 +355,24 @@ test("a text is indexed in pieces, with all its words and repetitions", () => {
     [{ k: 5 / 70_000 }, 15_001 + 50],
   );
 });
+
+test("a read that waits for a build continues with the index that FT.ALTER or an alias has made current", () => {
+  using _ = lowerLimits({ indexStepsPerSlice: 1, keysPerSlice: 1 });
+  for (let i = 0; i < 100; i++) c.run("HSET", `${i % 2}:${i}`, "t", "x");
+  for (const [change, total] of [
+    ["FT.ALTER live SCHEMA ADD n NUMERIC", 100],
+    ["FT.ALIASUPDATE live j", 50],
+  ] as const) {
+    c.run("FT.DROPINDEX", "i");
+    create("SCHEMA t TAG");
+    for (const line of ["FT.CREATE j PREFIX 1 1: SCHEMA t TAG", "FT.ALIASADD live i"])
+      c.run(...line.split(" "));
+    const reads = [startRead("FT.SEARCH", "live", "*", "LIMIT", "0", "0"), startRead("FT.INFO", "live")];
+    assert.equal(c.run(...change.split(" ")), "OK");
+    const [search, info] = reads.map(function finish(read): string {
+      return read() ?? finish(read);
+    });
+    assert.equal(search, `[${total}]`);
+    assert.match(info!, new RegExp(`num_docs, "?${total}\\b`));
+  }
+});

@@ -12,10 +12,9 @@ import type { Execution } from "../../executor/execution.ts";
 import { runJob } from "../../executor/long/runner.ts";
 import type { IndexDefinition } from "../../indexes/definition.ts";
 import { isIndexed } from "../../indexes/key-documents.ts";
-import type { SearchIndex } from "../../indexes/search-index.ts";
 import { introducedIn } from "../../version.ts";
 import { runAggregation } from "./aggregate.ts";
-import { noSuchIndex, requireIndex } from "./handler.ts";
+import { requireIndex } from "./handler.ts";
 import { runQuery } from "./query.ts";
 import { tagValues } from "./tag-values.ts";
 
@@ -48,22 +47,25 @@ function* answer(context: Context, schema: Schema, request: Request, out: ReplyW
  * the keys until the build is complete.
  */
 function info(x: Execution): void {
-  const definition = requireIndex(x);
-  if (definition === undefined) return;
-  const { indexes } = x.state;
-  let markSteps = 0;
-  let counted: { documents: number; cursor: number } | undefined;
-  inSlices(x, definition, (own, index) => {
-    if (counted === undefined) {
-      markSteps += limits.indexStepsPerSlice;
+  let progress: { of: IndexDefinition; markSteps: number; documents: number; cursor?: number } | undefined;
+  /** Runs one slice, and returns true if it has replied. It starts again if the index was altered or replaced. */
+  const advance = (own: Execution): boolean => {
+    const definition = requireIndex(own);
+    if (definition === undefined) return true;
+    const { indexes } = own.state;
+    const { keyspace } = own;
+    const index = indexes.open(definition);
+    if (progress?.of !== definition) progress = { of: definition, markSteps: 0, documents: 0 };
+    const count = progress;
+    if (count.cursor === undefined) {
+      count.markSteps += limits.indexStepsPerSlice;
       // Starting the build of this index would keep the indexes that are created next from sharing its scan.
       if (!index.isBuilt) indexes.maintain(limits.indexStepsPerSlice);
-      if (index.isBuilt && indexes.catchUp(index, markSteps) === "working" && index.isBuilt) return false;
+      if (index.isBuilt && indexes.catchUp(index, count.markSteps) === "working" && index.isBuilt)
+        return false;
       const { documents, failures } = index.statistics;
-      counted = index.isBuilt ? { documents, cursor: -1 } : { documents: -failures, cursor: 0 };
+      [count.documents, count.cursor] = index.isBuilt ? [documents, -1] : [-failures, 0];
     }
-    const count = counted;
-    const { keyspace } = own;
     if (count.cursor >= 0)
       count.cursor = keyspace.walk(count.cursor, limits.keysPerSlice, (handle) => {
         if (isIndexed(keyspace, handle, index.schema)) count.documents++;
@@ -72,25 +74,13 @@ function info(x: Execution): void {
     const statistics = { ...indexes.statisticsOf(definition), documents: Math.max(0, count.documents) };
     writeInfo(own.out, definition.name, definition.schema, statistics);
     return true;
-  });
-}
-
-/** Calls `slice` until it has replied and returns true. Other commands execute between the calls. */
-function inSlices(
-  x: Execution,
-  definition: IndexDefinition,
-  slice: (x: Execution, index: SearchIndex) => boolean,
-): void {
-  const { indexes } = x.state;
-  const { name, revision } = definition;
-  if (slice(x, indexes.open(definition)) || x.state.context.metOverdue) return;
+  };
+  if (advance(x) || x.state.context.metOverdue) return;
   runJob(x, {
     isolation: "none",
     elements: Number.POSITIVE_INFINITY,
     *steps(own) {
-      for (; indexes.find(name)?.revision === revision; yield)
-        if (slice(own, indexes.open(definition))) return;
-      own.out.error(noSuchIndex(name));
+      while (!advance(own)) yield;
     },
   });
 }

@@ -249,11 +249,12 @@ export const ruleScenarios: readonly Scenario[] = [
     multi EVAL 'return {redis.pcall("FT.INFO"), redis.pcall("KVORUM", "FOR", "joe", "FT.DROPINDEX", "i")}' 0`,
   ),
   scenario(
-    "indexChanges, doubleVectors",
+    "indexChanges, doubleVectors, aggregations",
     12,
     `multi FT.CREATE d SCHEMA v VECTOR FLAT 6 TYPE FLOAT64 DIM 2 DISTANCE_METRIC L2 ; FT.CREATE h SCHEMA v VECTOR FLAT 2 TYPE FLOAT16
     multi FT.CREATE i SCHEMA t TAG ; EVAL 'return {redis.pcall("FT.ALTER", "i", "SCHEMA", "ADD", "n", "TAG"), redis.pcall("FT.ALIASADD", "a", "i")}' 0
-    multi EVAL 'return {redis.pcall("FT.TAGVALS", "i", "t"), redis.pcall("FT.CONFIG", "GET", "*")}' 0`,
+    multi EVAL 'return {redis.pcall("FT.TAGVALS", "i", "t"), redis.pcall("FT.CONFIG", "GET", "*")}' 0
+    multi EVAL 'return {redis.pcall("FT.AGGREGATE", "i", "*"), redis.pcall("FT.CURSOR", "DEL", "i", "1")}' 0`,
   ),
   scenario(
     "lenientDocuments",
