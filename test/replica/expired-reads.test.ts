@@ -14,10 +14,13 @@ import {
 } from "../support/replica/expiry-run.ts";
 import { lowerLimits } from "../support/with-limits.ts";
 
-/** Reads that show no data. KVORUM SPLITTABLE reports the records that obstruct a split, which include expired ones. */
+/**
+ * Reads that show no current data. KVORUM SPLITTABLE reports the records that obstruct a split, which include expired ones.
+ * A cursor has the rows of an earlier read.
+ */
 const withoutData = [
   ..."else function|dump function|list function|stats script|exists script|show".split(" "),
-  ..."etcd|roles ft._list kvorum|splittable".split(" "),
+  ..."etcd|roles ft._list ft.aliaslist ft.config ft.cursor|read ft.cursor|del kvorum|splittable".split(" "),
 ];
 
 test("every read of the command table has an example whose reply changes when data expires", () => {

@@ -25,6 +25,8 @@ const range = { key: Buffer.from("gone:"), range_end: Buffer.from("gone;") };
 const indexReads: readonly Read[] = [
   ["FT.SEARCH", "index", "*"],
   ["FT.SEARCH", "index", "@gone:[1 1]", "LIMIT", 0, 0],
+  ["FT.AGGREGATE", "index", "*", "GROUPBY", 0, "REDUCE", "COUNT", 0],
+  ["FT.TAGVALS", "index", "tag"],
   ["FT.INFO", "index"],
 ];
 export const allCauses: readonly (Cause | "calendar key" | "calendar field")[] = [
@@ -61,7 +63,8 @@ export class ExpiryRun extends ReadRun {
     }
     store.run("FUNCTION", "LOAD", library);
     const hasIndex = store.engine.rules.searchIndexes;
-    if (hasIndex) store.run("FT.CREATE", "index", "PREFIX", 2, "gone:", "part:", "SCHEMA", "gone", "NUMERIC");
+    if (hasIndex)
+      store.run(..."FT.CREATE index PREFIX 2 gone: part: SCHEMA gone NUMERIC gone AS tag TAG".split(" "));
     const sha = store.run("SCRIPT", "LOAD", script).slice(1, -1);
     const ofKey = (key: string): Read[] => [
       ...[...stableReads, ...varyingReads].map((example) => readOf(example, key, lease)),
