@@ -1,3 +1,4 @@
+import { KvorumError } from "../base/errors.ts";
 import type { ValueSink } from "./value.ts";
 
 /**
@@ -33,6 +34,39 @@ export const delimiterBytes = 40;
 /** Whether bytes[from, to) is a delimiter or its beginning. The commands of an AOF never are, because they begin with "*" or "#". */
 export function isDelimiterPrefix(bytes: Buffer, from: number, to: number): boolean {
   return to - from <= delimiterBytes && /^[0-9a-f]*$/.test(bytes.toString("latin1", from, to));
+}
+
+/** A search index without its content. Its strings have one character per byte. */
+export interface SavedIndex {
+  readonly name: string;
+  /** The arguments of FT.CREATE after the name. */
+  readonly words: readonly string[];
+  readonly aliases: readonly string[];
+}
+
+/**
+ * The auxiliary field that holds one `SavedIndex` as JSON. Redis and Valkey do not create the index, but they log the
+ * fields that begin with "%".
+ */
+export const indexField = "%kvorum-index";
+
+export function encodeIndex({ name, words, aliases }: SavedIndex): string {
+  return JSON.stringify({ name, words, aliases });
+}
+
+export function decodeIndex(text: string): SavedIndex {
+  try {
+    const { name, words, aliases, ...unknown } = JSON.parse(text);
+    if ([[name], words, aliases].every(isTexts) && Object.keys(unknown).length === 0)
+      return { name, words, aliases };
+  } catch {
+    // Invalid JSON gets the same error as an invalid shape.
+  }
+  throw new KvorumError("ERR", "the definition of a search index is damaged, or needs a newer kvorum");
+}
+
+function isTexts(value: unknown): boolean {
+  return Array.isArray(value) && value.every((each) => typeof each === "string");
 }
 
 /** The auxiliary field in which kvorum 0.6.0 names the search indexes that it has omitted from a file. */

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { encodeIndex, indexField } from "../../src/rdb/saved-index.ts";
+import { encodeIndex, indexField } from "../../src/rdb/file.ts";
 import { RdbWriter } from "../../src/rdb/write-file.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { ShardedProcesses } from "../support/sharded-processes.ts";

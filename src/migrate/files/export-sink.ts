@@ -1,7 +1,6 @@
 import { KvorumError } from "../../base/errors.ts";
 import type { BloomFilter } from "../../rdb/bloom/filter.ts";
-import { type FileSink, type KeyMetadata, omittedField } from "../../rdb/file.ts";
-import { indexField } from "../../rdb/saved-index.ts";
+import { type FileSink, indexField, type KeyMetadata, omittedField } from "../../rdb/file.ts";
 import type { StreamSink, StreamState, ValueKind } from "../../rdb/value.ts";
 import { redis7Version, valkeyVersion } from "../../rdb/version.ts";
 import { RdbWriter } from "../../rdb/write-file.ts";

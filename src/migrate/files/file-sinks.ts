@@ -1,7 +1,6 @@
 import { limits } from "../../base/limits.ts";
 import { systemClock } from "../../platform/clock.ts";
-import type { FileSink, KeyMetadata } from "../../rdb/file.ts";
-import { decodeIndex, indexField, type SavedIndex } from "../../rdb/saved-index.ts";
+import { decodeIndex, type FileSink, indexField, type KeyMetadata, type SavedIndex } from "../../rdb/file.ts";
 import { noStreamSink, type StreamSink } from "../../rdb/value.ts";
 import type { Call, SendCommand } from "../cluster-keys.ts";
 import { cannotHold, differenceFrom, findKeys, missing } from "../compare.ts";

@@ -1,6 +1,6 @@
 import { KvorumError } from "../../base/errors.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
-import type { SavedIndex } from "../../rdb/saved-index.ts";
+import type { SavedIndex } from "../../rdb/file.ts";
 import { type ClusterKeys, isUnsupported } from "../cluster-keys.ts";
 import { replyFieldsOf } from "../pages.ts";
 import { infoField } from "../redis/info.ts";

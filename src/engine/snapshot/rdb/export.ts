@@ -1,7 +1,7 @@
 import { limits } from "../../../base/limits.ts";
 import { slotCount } from "../../../protocol/key-slot.ts";
 import { homeShard } from "../../../protocol/shard-map.ts";
-import { encodeIndex, indexField, type SavedIndex } from "../../../rdb/saved-index.ts";
+import { encodeIndex, indexField, type SavedIndex } from "../../../rdb/file.ts";
 import { type RdbVersion, redis7Version } from "../../../rdb/version.ts";
 import { RdbBodyWriter } from "../../../rdb/write-body.ts";
 import { slotOfRecord } from "../../state/shard/foreign-size.ts";

@@ -6,7 +6,7 @@ export interface Pressure {
 }
 
 /** An arena with less in free slots is never defragmented. */
-export const wasteBytesMin: number = 1 << 20;
+const wasteBytesMin = 1 << 20;
 /** Defragmentation starts when free slots take this many bytes, and this fraction of the resident memory. */
 const relaxed = { bytesMin: 8 << 20, fraction: 0.2, sparseFraction: 0.75 };
 const tight = { bytesMin: wasteBytesMin, fraction: 0.01, sparseFraction: 0.97 };
