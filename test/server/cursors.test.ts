@@ -49,7 +49,10 @@ for (const searchStepsPerSlice of [1, 500_000])
     assert.equal(pageOf(page).numbers, "2");
     const second = pageOf(await other(`FT.CURSOR READ i ${pageOf(page).id}`));
     assert.equal(second.numbers, "3");
-    assert.deepEqual(pageOf(await other(`FT.CURSOR READ i ${second.id} COUNT 9`)), { numbers: "4", id: 0 });
+    assert.deepEqual(pageOf(await other(`FT.CURSOR READ i ${second.id} MAXIDLE 5000 COUNT 9`)), {
+      numbers: "4",
+      id: 0,
+    });
     assert.match(String(await other(`FT.CURSOR READ i ${second.id}`)), notFound);
     assert.equal(await run.open(" COUNT 4"), 0);
   });

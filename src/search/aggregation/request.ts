@@ -35,7 +35,8 @@ export function parseAggregation(words: readonly string[], schema: Schema): Aggr
     const clause = readClause(option, args);
     if (clause !== undefined) clauses.push(clause);
     else if (option === "ADDSCORES") addsScores = true;
-    else if (option === "WITHCURSOR") cursor = parseCursor(args);
+    else if (option === "WITHCURSOR")
+      cursor = parseCursor(args, { count: defaultCursorCount, idleMs: limits.cursorIdleMsMax });
     else options.read(word, args);
   }
   const { context, ...selection } = options.parseQuery(text, schema);
@@ -87,9 +88,9 @@ function readReduction(args: SearchArguments): Reduction {
   return { reducer, list, name };
 }
 
-function parseCursor(args: SearchArguments): CursorOptions {
-  let count = defaultCursorCount;
-  let idleMs: number = limits.cursorIdleMsMax;
+/** Parses the options of WITHCURSOR or FT.CURSOR READ. One that is missing or 0 keeps its previous value. */
+export function parseCursor(args: SearchArguments, previous: CursorOptions): CursorOptions {
+  let { count, idleMs } = previous;
   for (;;) {
     if (args.accept("COUNT")) count = countOf(args.text("COUNT"), "COUNT") || count;
     else if (args.accept("MAXIDLE")) idleMs = countOf(args.text("MAXIDLE"), "MAXIDLE") || idleMs;

@@ -8,7 +8,7 @@ export function drawAggregation(random: Draws, schema: Schema, parameters: Words
   const options = request.findIndex((word) => word === "PARAMS" || word === "DIALECT");
   return [
     isOneIn(random, 2) ? "*" : request[0]!,
-    ...(isOneIn(random, 4) ? ["ADDSCORES"] : []),
+    ...(isOneIn(random, 4) ? ["ADDSCORES", "SCORER", random.pick(["BM25STD", "TFIDF"])] : []),
     ...(options < 0 ? [] : request.slice(options)),
     ...new PipelineSource(random, schema).draw(),
   ];

@@ -2,6 +2,7 @@ import { limits } from "../../../base/limits.ts";
 import type { Cursor, UserCursors } from "../../../protocol/command-observer.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import type { Table } from "../../../search/aggregation/pipeline.ts";
+import { parseCursor } from "../../../search/aggregation/request.ts";
 import { SearchError } from "../../../search/errors.ts";
 import type { Pace, Steps } from "../../../search/evaluation/context.ts";
 import { writeRows } from "../../../search/replies/rows.ts";
@@ -61,19 +62,19 @@ export function* writePage(out: ReplyWriter, cursor: RowCursor, pace: Pace): Ste
 function read(x: Execution): void {
   const args = new SearchArguments(wordsAfterName(x).slice(1));
   const id = countOf(args.text("FT.CURSOR"), "the cursor ID");
-  const count = args.accept("COUNT") ? countOf(args.text("COUNT"), "COUNT") : 0;
-  if (!args.isDone) throw badArgument("FT.CURSOR READ", "COUNT");
   const definition = requireIndex(x, 2);
   if (definition === undefined) return;
   const cursors = cursorsOf(x);
   const cursor = findCursor(cursors, definition, id);
   if (cursor === undefined) throw notFound(id);
+  const options = parseCursor(args, cursor);
+  if (!args.isDone) throw badArgument("FT.CURSOR READ", "COUNT or MAXIDLE");
   const out = new ReplyWriter();
   out.protocol = x.out.protocol;
   // The meter limits the size of the reply.
   out.limitBytes = Number.POSITIVE_INFINITY;
   const pace = paceOf(x, limits.searchStepsPerSlice);
-  const steps = writePage(out, { ...cursor, count: count || cursor.count }, pace);
+  const steps = writePage(out, { ...cursor, ...options }, pace);
   const advance = (own: Execution): boolean => {
     const { done, value: rest } = steps.next();
     if (!done) return false;

@@ -102,7 +102,7 @@ export const searchDefinitions: readonly CommandDefinition[] = family("search", 
         reaches: "readsCursor",
         summary: "Returns the next rows of a cursor, and the ID for the next read",
         complexity: "O(N) where N is the number of rows in the reply",
-        syntax: "index cursor [COUNT count]",
+        syntax: "index cursor [COUNT count] [MAXIDLE milliseconds]",
       },
       {
         ...readsContent,
