@@ -217,7 +217,7 @@ const margins: Limits<readonly number[]> = {
   searchReturnedMax: [8],
   searchResultsMax: [128],
   searchHeapBytesMax: [262_144],
-  aggregationArgumentsMax: [256],
+  aggregationArgumentsMax: [512],
   aggregationSortKeysMax: [4],
   aggregationRowStepsMax: [1_000_000],
   cursorsMax: [64],

@@ -101,7 +101,7 @@ test("scripts and transactions can neither aggregate nor read a cursor", async (
 
 for (const [name, lowered] of Object.entries({
   number: { cursorsMax: 1 },
-  memory: { cursorBytesMax: 1_000 },
+  memory: { cursorBytesMax: 1_500 },
 }))
   test(`the ${name} of cursors is limited, and MAXIDLE frees it`, async () => {
     using _ = lowerLimits(lowered);

@@ -40,7 +40,7 @@ class Run implements RowWork {
     const { stages, columns } = this.#aggregation;
     let input = this.#matches(stages[0]!.width);
     const rows: Row[] = [];
-    let bytes = 0;
+    let bytes = this.#aggregation.argumentBytes;
     for (const stage of stages) {
       const { grouping } = stage;
       const keys = stage.window?.keys ?? [];

@@ -13,6 +13,8 @@ export interface Aggregation extends Pick<Request, "query" | "nearest"> {
   readonly stages: readonly Stage[];
   readonly columns: readonly Column[];
   readonly cursor: CursorOptions | undefined;
+  /** The estimated memory of the arguments, which the names and constants in a result keep alive. */
+  readonly argumentBytes: number;
 }
 
 export interface CursorOptions {
@@ -82,6 +84,6 @@ export interface Table {
   readonly total: number;
   readonly columns: readonly Column[];
   readonly rows: readonly Row[];
-  /** The estimated memory of `rows`. */
+  /** Its estimated memory. */
   readonly bytes: number;
 }

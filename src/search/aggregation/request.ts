@@ -8,6 +8,7 @@ import { nameOf, parseLimit, parseSortKeys } from "./clauses.ts";
 import { ExpressionParser } from "./expressions.ts";
 import type { Aggregation, CursorOptions, Grouping, Stage, Window } from "./pipeline.ts";
 import { parseReducer } from "./reducers.ts";
+import { bytesOf } from "./rows.ts";
 import { Scope } from "./scope.ts";
 
 /** One clause of the pipeline. It is resolved after the query, which needs the options that follow it. */
@@ -42,7 +43,13 @@ export function parseAggregation(words: readonly string[], schema: Schema): Aggr
   const { context, ...selection } = options.parseQuery(text, schema);
   const builder = new Builder(new Scope({ schema, query: context }, addsScores));
   for (const clause of clauses) clause(builder);
-  return { ...selection, scorer: addsScores ? selection.scorer : undefined, ...builder.finish(), cursor };
+  return {
+    ...selection,
+    scorer: addsScores ? selection.scorer : undefined,
+    ...builder.finish(),
+    cursor,
+    argumentBytes: bytesOf(words),
+  };
 }
 
 function readClause(option: string, args: SearchArguments): Clause | undefined {

@@ -107,6 +107,7 @@ function cursors(name: string, limits: NonNullable<Case["limits"]>): Case {
       const ids = replies.map((reply) => (reply as [unknown, number])[1]);
       return {
         amount: ids.length,
+        bytes: ids.length * 4_000,
         release: (operator) => operator.redis(...ids.map((id) => ["FT.CURSOR", "DEL", "shared", id])),
       };
     },
@@ -124,6 +125,6 @@ export const searchCases: Case[] = [
   definitions("search definitions", { searchDefinitionsHeapBytesMax: 2_000_000 }),
   aliases,
   documents,
-  cursors("search cursors", { cursorsMax: 1_000 }),
+  cursors("search cursors", { cursorsMax: 500 }),
   cursors("rows of search cursors", { cursorBytesMax: 2_000_000 }),
 ];
