@@ -25,7 +25,7 @@ async function start(rules: string) {
 
 test("each command needs its access to all prefixes, however it is sent", async () => {
   const commands = {
-    read: ["FT.SEARCH i *", "FT.INFO i", "FT.TAGVALS i t", "FT.ALIASLIST i"],
+    read: ["FT.SEARCH i *", "FT.AGGREGATE i *", "FT.INFO i", "FT.TAGVALS i t", "FT.ALIASLIST i"],
     write: ["FT.DROPINDEX i", "FT.DROPINDEX i DD"],
   };
   for (const [rules, prefixes, access] of [
@@ -159,7 +159,13 @@ test("DD of a restricted user runs in slices, beyond the limit of a transaction"
   assert.deepEqual(await run.joe("FT.DROPINDEX i DD; DBSIZE; FT._LIST"), ["OK", 1, []]);
 });
 
-for (const line of ["FT.SEARCH i *", "FT.INFO i", "FT.DROPINDEX i DD", "MULTI; FT.DROPINDEX i DD; EXEC"])
+for (const line of [
+  "FT.SEARCH i *",
+  "FT.AGGREGATE i *",
+  "FT.INFO i",
+  "FT.DROPINDEX i DD",
+  "MULTI; FT.DROPINDEX i DD; EXEC",
+])
   test(`a lagging follower checks the index that is current at execution: ${line}`, async () => {
     await using pair = await startPair();
     const [admin, joe] = [pair.leader.connect(), pair.follower.connect()];
