@@ -125,10 +125,10 @@ test("a character is folded even if each of its bytes is escaped", () => {
   assert.deepEqual(splitWords("\\\xc3\\\x89T", new Set()), ["\xc3\xa9t"]);
 });
 
-test("the pieces of a text have the same words and tags as the whole", () => {
+test("the pieces of a text have the same words and tags as the whole", async () => {
   using _ = lowerLimits({ searchPieceBytes: 2 });
   const field = fieldOf<TagField>("f TAG INDEXEMPTY");
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.string({ unit: fc.constantFrom("x", "Y", " ", ",", "\\", utf8("É")), maxLength: 30 }),
       (text) => {
