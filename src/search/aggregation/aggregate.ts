@@ -6,7 +6,7 @@ import { tooLarge } from "../syntax/errors.ts";
 import { isTrue } from "./expressions.ts";
 import { Groups } from "./groups.ts";
 import { holdRow, KeptRows, orderBy } from "./kept-rows.ts";
-import { Loader } from "./loader.ts";
+import { RowLoader } from "./loader.ts";
 import type { Aggregation, Grouping, RowContext, Stage, Step, Table } from "./pipeline.ts";
 import { bytesOf, identityOf, matchSlots, type Row, type RowWork, type Value } from "./rows.ts";
 
@@ -24,7 +24,7 @@ class Run implements RowWork {
   readonly #context: Context;
   readonly #schema: Schema;
   readonly #aggregation: Aggregation;
-  readonly #loader: Loader;
+  readonly #loader: RowLoader;
   #rowSteps = 0;
   #total = 0;
 
@@ -32,7 +32,7 @@ class Run implements RowWork {
     this.#context = context;
     this.#schema = schema;
     this.#aggregation = aggregation;
-    this.#loader = new Loader(context, schema, aggregation.query);
+    this.#loader = new RowLoader(context, schema, aggregation.query);
   }
 
   *table(): Steps<Table> {

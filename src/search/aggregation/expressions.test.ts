@@ -6,7 +6,7 @@ import { limits } from "../../base/limits.ts";
 import { Meter } from "../../base/meter.ts";
 import { SearchError } from "../errors.ts";
 import { ExactSum } from "./exact-sum.ts";
-import { ExpressionParser } from "./expressions.ts";
+import { RowExpressionParser } from "./expressions.ts";
 import { builtins } from "./functions.ts";
 import type { Value } from "./rows.ts";
 
@@ -25,7 +25,7 @@ function evaluate(text: string): Value {
     slotOf: (name: string) => names.indexOf(name),
     slotOfMatchedTerms: () => names.indexOf("list"),
   };
-  return new ExpressionParser().parse(text, slots)([...properties.values()], new Meter());
+  return new RowExpressionParser().parse(text, slots)([...properties.values()], new Meter());
 }
 
 function check(cases: Readonly<Record<string, Value | RegExp>>): void {

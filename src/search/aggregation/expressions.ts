@@ -22,7 +22,7 @@ export function isTrue(value: Value): boolean {
 }
 
 /** Parses the expressions of one command, with one limit on their total size. README.md has the grammar. */
-export class ExpressionParser {
+export class RowExpressionParser {
   #bytes = 0;
   #tokens = 0;
   #names!: Names;

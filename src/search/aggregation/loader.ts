@@ -10,7 +10,7 @@ import type { Source } from "./pipeline.ts";
 import type { RowWork, Value } from "./rows.ts";
 
 /** Loads the properties of documents. */
-export class Loader {
+export class RowLoader {
   readonly #context: Context;
   readonly #schema: Schema;
   readonly #query: Query;

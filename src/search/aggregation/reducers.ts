@@ -21,10 +21,10 @@ import {
   type SortKey,
   type Value,
 } from "./rows.ts";
-import type { Scope } from "./scope.ts";
+import type { RowScope } from "./scope.ts";
 
 /** Parses the name and the arguments of REDUCE. */
-export function parseReducer(word: string, list: readonly string[], scope: Scope): Reducer {
+export function parseReducer(word: string, list: readonly string[], scope: RowScope): Reducer {
   const name = word.toUpperCase();
   const parse = parsers.get(name);
   if (parse === undefined) throw new SearchError(`No such reducer: ${shown(word)}`);
@@ -34,10 +34,10 @@ export function parseReducer(word: string, list: readonly string[], scope: Scope
   return reducer;
 }
 
-type Parser = (args: SearchArguments, scope: Scope, name: string) => Reducer;
+type Parser = (args: SearchArguments, scope: RowScope, name: string) => Reducer;
 
 /** Returns the parser of a reducer whose first argument is a property. */
-function ofProperty(parse: (slot: number, args: SearchArguments, scope: Scope) => Reducer): Parser {
+function ofProperty(parse: (slot: number, args: SearchArguments, scope: RowScope) => Reducer): Parser {
   return (args, scope, name) => parse(scope.slotOf(nameOf(args.text(name))), args, scope);
 }
 
@@ -50,8 +50,8 @@ const parsers: ReadonlyMap<string, Parser> = new Map([
   ["TOLIST", ofProperty((slot) => (context) => new Distinct(context, slot, true))],
   ["SUM", ofProperty((slot) => () => new Sum(slot, false))],
   ["AVG", ofProperty((slot) => () => new Sum(slot, true))],
-  ["MIN", ofProperty((slot) => () => new Extreme(slot, Math.min))],
-  ["MAX", ofProperty((slot) => () => new Extreme(slot, Math.max))],
+  ["MIN", ofProperty((slot) => () => new Extremum(slot, Math.min))],
+  ["MAX", ofProperty((slot) => () => new Extremum(slot, Math.max))],
   ["STDDEV", ofProperty((slot) => ofNumbers(slot, standardDeviation))],
   ["QUANTILE", ofProperty((slot, args) => quantile(slot, amountOf(args.text("QUANTILE"), "QUANTILE")))],
   [
@@ -100,7 +100,7 @@ class Sum implements Accumulator {
   }
 }
 
-class Extreme implements Accumulator {
+class Extremum implements Accumulator {
   readonly #slot: number;
   readonly #choose: typeof Math.min;
   #extreme: number;
@@ -243,7 +243,7 @@ function sample(slot: number, size: number): Reducer {
   };
 }
 
-function parseCollect(args: SearchArguments, scope: Scope): Reducer {
+function parseCollect(args: SearchArguments, scope: RowScope): Reducer {
   args.choice("COLLECT", ["FIELDS"]);
   const names = args.accept("*") ? ["*"] : args.list("FIELDS").map(nameOf);
   const columns = names.includes("*")

@@ -5,14 +5,14 @@ import { countOf, SearchArguments } from "../syntax/arguments.ts";
 import { badArgument, shown, tooLarge } from "../syntax/errors.ts";
 import { QueryOptions } from "../syntax/options.ts";
 import { nameOf, parseLimit, parseSortKeys } from "./clauses.ts";
-import { ExpressionParser } from "./expressions.ts";
+import { RowExpressionParser } from "./expressions.ts";
 import type { Aggregation, CursorOptions, Grouping, Stage, Window } from "./pipeline.ts";
 import { parseReducer } from "./reducers.ts";
 import { bytesOf } from "./rows.ts";
-import { Scope } from "./scope.ts";
+import { RowScope } from "./scope.ts";
 
 /** One clause of the pipeline. It is resolved after the query, which needs the options that follow it. */
-type Clause = (builder: Builder) => void;
+type Clause = (builder: PipelineBuilder) => void;
 
 interface Reduction {
   readonly reducer: string;
@@ -41,7 +41,7 @@ export function parseAggregation(words: readonly string[], schema: Schema): Aggr
     else options.read(word, args);
   }
   const { context, ...selection } = options.parseQuery(text, schema);
-  const builder = new Builder(new Scope({ schema, query: context }, addsScores));
+  const builder = new PipelineBuilder(new RowScope({ schema, query: context }, addsScores));
   for (const clause of clauses) clause(builder);
   return {
     ...selection,
@@ -106,14 +106,14 @@ export function parseCursor(args: SearchArguments, previous: CursorOptions): Cur
 }
 
 /** Turns the clauses into stages. As in Redis, the SORTBY and LIMIT of a stage are one step, in whatever order they come. */
-class Builder {
+class PipelineBuilder {
   readonly #stages: Stage[] = [];
-  readonly #expressions = new ExpressionParser();
-  #scope: Scope;
+  readonly #expressions = new RowExpressionParser();
+  #scope: RowScope;
   /** The window of the current stage, with the number of steps before it. */
   #window: (Window & { readonly at: number }) | undefined;
 
-  constructor(scope: Scope) {
+  constructor(scope: RowScope) {
     this.#scope = scope;
   }
 
@@ -154,7 +154,7 @@ class Builder {
     const slots = names.map((name) => this.#scope.slotOf(name));
     const reducers = reductions.map(({ reducer, list }) => parseReducer(reducer, list, this.#scope));
     this.#endStage({ slots, reducers });
-    this.#scope = new Scope();
+    this.#scope = new RowScope();
     for (const name of [...names, ...reductions.map((reduction) => reduction.name)]) {
       if (this.#scope.has(name))
         throw new SearchError(`Property \`${shown(name)}\` specified more than once`);

@@ -18,7 +18,7 @@ export interface Documents {
  * The properties of one stage while it is parsed. A property is loaded just before the first step that needs it, so
  * the rows that FILTER or LIMIT drops earlier never open their documents.
  */
-export class Scope implements Names {
+export class RowScope implements Names {
   /** The steps so far. The scope adds those that load. */
   readonly steps: Step[] = [];
   /** The number of slots so far. No slot is written twice, so the order of rows can depend on any of them. */

@@ -12,7 +12,7 @@ export function anyOf(context: Context, operands: readonly Condition[]): Conditi
 }
 
 /** A condition whose candidates are all documents. `score` may test them against `operand`. */
-export class Scan implements Condition {
+export class FullScan implements Condition {
   readonly score: Condition["score"];
   readonly #context: Context;
   readonly #operand: Condition | undefined;

@@ -9,7 +9,7 @@ import { elementBytesOf } from "../vectors/elements.ts";
 import { type Condition, noMatch } from "./condition.ts";
 import { type Context, stepsPerDocument, stepsPerTest, stepsPerTextByte } from "./context.ts";
 import { cellsCovering, isInCircle } from "./locations.ts";
-import { allOf, anyOf, Refined, Scan } from "./operators.ts";
+import { allOf, anyOf, FullScan, Refined } from "./operators.ts";
 import { RangeCondition } from "./ranges.ts";
 import { spaceOf, spaces } from "./reader.ts";
 import { type Formula, type TextWeights, unscored, weightsOf } from "./scores.ts";
@@ -34,7 +34,7 @@ export class Planner {
     const context = this.#context;
     switch (query.kind) {
       case "all":
-        return new Scan(context, (id) => this.#formula.ofTerm(id, 1, 1));
+        return new FullScan(context, (id) => this.#formula.ofTerm(id, 1, 1));
       case "none":
         return anyOf(context, []);
       case "and":
@@ -43,11 +43,11 @@ export class Planner {
         return this.#union(query.operands);
       case "not": {
         const operand = this.conditionOf(query.operand);
-        return new Scan(context, (id) => (operand.score(id) === noMatch ? 0 : noMatch), operand);
+        return new FullScan(context, (id) => (operand.score(id) === noMatch ? 0 : noMatch), operand);
       }
       case "optional": {
         const operand = this.conditionOf(query.operand);
-        return new Scan(context, (id) => Math.max(operand.score(id), 0), operand);
+        return new FullScan(context, (id) => Math.max(operand.score(id), 0), operand);
       }
       case "weight":
         return query.operand.kind === "stem"
@@ -82,7 +82,7 @@ export class Planner {
         return this.#circle(query);
       case "near": {
         const distanceOf = measuring(context, query.distance);
-        return new Scan(context, (id) => ((distanceOf(id) ?? Number.NaN) <= query.radius ? 0 : noMatch));
+        return new FullScan(context, (id) => ((distanceOf(id) ?? Number.NaN) <= query.radius ? 0 : noMatch));
       }
     }
   }

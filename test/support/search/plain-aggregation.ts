@@ -1,6 +1,6 @@
 import { halfSipHash } from "../../../src/base/hash/half-sip-hash.ts";
 import { Meter } from "../../../src/base/meter.ts";
-import { ExpressionParser, isTrue } from "../../../src/search/aggregation/expressions.ts";
+import { isTrue, RowExpressionParser } from "../../../src/search/aggregation/expressions.ts";
 import {
   compareValues,
   identityOf,
@@ -139,7 +139,7 @@ class Pipeline {
 
   #evaluate(text: string): Value[] {
     const names: string[] = [];
-    const expression = new ExpressionParser().parse(text, {
+    const expression = new RowExpressionParser().parse(text, {
       slotOf: (name) => names.push(this.#use(name)) - 1,
       slotOfMatchedTerms: () => -1,
     });
