@@ -150,6 +150,7 @@ const margins: Limits<readonly number[]> = {
   spareGlobSteps: [0],
   channelGlobExtraStepsMax: [4_096],
   atOnceWorkMax: [500_000_000],
+  slicedWorkMax: [3_000_000_000],
   // Clients
   clientNameBytesMax: [64],
   trackedPrefixesMax: [1],

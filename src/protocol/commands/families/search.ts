@@ -140,7 +140,7 @@ export const searchDefinitions: readonly CommandDefinition[] = family("search", 
     reaches: "nothing",
     summary: "Returns the fixed settings of search",
     complexity: "O(1)",
-    syntax: "GET name",
+    syntax: "<GET name>",
   },
   {
     ...common,
