@@ -97,6 +97,7 @@ export const slowLists: Readonly<Record<string, readonly string[]>> = {
     "test/server/transaction-sequences.",
     "test/shards/etcd.",
     "test/shards/local-cluster.",
+    "test/shards/search.",
     "test/shards/version-hold.",
   ],
   backups: ["test/backup/", "test/durable/"],

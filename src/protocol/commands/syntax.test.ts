@@ -58,9 +58,11 @@ test("a mistake in a command's syntax is detected", () => {
 
 test("the syntax of every command agrees with its arity", () => {
   // As in Redis, QUIT accepts any arguments and documents none, and HOTKEYS START has its own error for too few.
+  // FT.CONFIG has its own for SET.
   const wrong = commands
     .filter(
-      (command) => command.children.length === 0 && !["quit", "hotkeys|start"].includes(command.fullName),
+      (command) =>
+        command.children.length === 0 && !["quit", "hotkeys|start", "ft.config"].includes(command.fullName),
     )
     .filter(({ fullName, syntax, arity }) => arityOf(fullName, parseSyntax(syntax)) !== arity);
   assert.deepEqual(
