@@ -16,9 +16,10 @@ export interface Analysis {
   readonly tokens: readonly Tokens[];
   /** The sum of `wordWeightOf` for all words. */
   readonly length: number;
-  /** Whether the document exceeds a limit. It then has no values. */
-  readonly isOversized: boolean;
 }
+
+/** The analysis of a document that exceeds a limit. */
+export const oversized: Analysis = { values: [], tokens: [], length: 0 };
 
 interface Tokens extends Iterable<string> {
   readonly length: number;
@@ -44,28 +45,28 @@ export function readFields(
   });
 }
 
-/** Splits a document into words and tags. Throws SearchError if a value has the wrong type. */
-export function analyze(schema: Schema, document: Document, meter: Meter): Analysis {
-  let values: Analysis["values"] | undefined;
+/** Splits a document into words and tags, within about `bytesMax` of memory. Throws SearchError if a value has the wrong type. */
+export function analyze(schema: Schema, document: Document, meter: Meter, bytesMax: number): Analysis {
+  let values: Analysis["values"];
   try {
-    values = readFields(schema, document, meter);
+    values = readFields(schema, document, meter, {
+      searchDocumentBytesMax: Math.min(limits.searchDocumentBytesMax, Math.floor(bytesMax / 2)),
+      searchValuesMax: Math.min(limits.searchValuesMax, Math.floor(bytesMax / heapPerValue)),
+      searchFieldWorkMax: limits.searchFieldWorkMax,
+    });
   } catch (error) {
-    if (!(error instanceof OversizedError)) throw error;
+    if (error instanceof OversizedError) return oversized;
+    throw error;
   }
   let length = 0;
   const tokens = schema.fields.map((field) => {
-    const texts = (field.isIndexed && values?.[field.id]?.texts) || none;
+    const texts = (field.isIndexed && values[field.id]?.texts) || none;
     if (texts.length === 0) return none;
     const found = tokensOf(texts, field, schema);
     if (field.type === "TEXT") length += found.length * wordWeightOf(field);
     return found;
   });
-  return {
-    values: values ?? [],
-    tokens,
-    length: Math.min(length, lengthMax),
-    isOversized: values === undefined,
-  };
+  return { values, tokens, length: Math.min(length, lengthMax) };
 }
 
 /** The tokens of long texts are not kept, but found again for each iteration. */
@@ -100,6 +101,8 @@ export function sortTextOf({ isSortable, isUnnormalized }: Field, values: Values
 
 /** The memory of a number in an index. */
 const bytesPerNumber = 32;
+/** The heap of one value of a JSON document while it is read. */
+const heapPerValue = 64;
 /** An index stores the length of a document in 32 bits. */
 const lengthMax = 2 ** 31 - 1;
 const none: readonly string[] = [];

@@ -39,6 +39,7 @@ class Scene implements AsyncDisposable {
 
   control({ engine: { indexes } }: DurableRun): void {
     indexes.room = {
+      ...indexes.room,
       freeBytes: () => this.bytesMax - indexes.residentBytes,
       awaitsRelease: () => this.isHeld,
     };

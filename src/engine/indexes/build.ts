@@ -37,8 +37,14 @@ export class Build {
     return index === undefined || !this.indexes.has(index) || index.hasPages;
   }
 
-  /** Continues the scan for about `steps`, and returns the steps used. */
-  run(steps: number, keyspace: Keyspace, prefixes: PrefixTable<SearchIndex>, bytes: IndexBytes): number {
+  /** Continues the scan for about `steps`, and returns the steps used. One document may take `documentBytesMax`. */
+  run(
+    steps: number,
+    keyspace: Keyspace,
+    prefixes: PrefixTable<SearchIndex>,
+    bytes: IndexBytes,
+    documentBytesMax: number,
+  ): number {
     const bytesBefore = bytes.resident;
     let used = 0;
     const visit = (handle: number): void => {
@@ -52,7 +58,7 @@ export class Build {
           this.cursor = Math.min(this.cursor, keyspace.hashOf(handle));
         else {
           bytes.count(index, -1);
-          used += index.add(handle);
+          used += index.add(handle, documentBytesMax);
           bytes.count(index, 1);
         }
       });

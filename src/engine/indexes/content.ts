@@ -1,5 +1,5 @@
 import { limits } from "../../base/limits.ts";
-import { type Analysis, sortTextOf } from "../../search/analysis.ts";
+import { type Analysis, oversized, sortTextOf } from "../../search/analysis.ts";
 import type { Values } from "../../search/document.ts";
 import { cellOf } from "../../search/evaluation/locations.ts";
 import { oversizedTerm, spaceOf, spaces } from "../../search/evaluation/reader.ts";
@@ -51,13 +51,24 @@ export class Content {
 
   /**
    * Adds a document, or replaces the one with the ID `known`. `hash` is that of the key in `Documents.records`. Without
-   * an analysis, the document has failed.
+   * an analysis, the document has failed. If its terms take more than `bytesMax`, it becomes oversized.
    */
-  put(known: number, key: Span, hash: number, version: Version, analysis: Analysis | undefined): void {
+  put(
+    known: number,
+    key: Span,
+    hash: number,
+    version: Version,
+    analysis: Analysis | undefined,
+    bytesMax: number,
+  ): void {
     const { documents } = this;
     if (known !== 0) this.#count(known, -1);
     const reused = known === 0 || this.#retire(known) ? 0 : known;
-    if (analysis !== undefined) this.#collectTerms(analysis);
+    if (analysis !== undefined && !this.#collectTerms(analysis, bytesMax)) {
+      this.#discardTerms();
+      analysis = oversized;
+    }
+    if (analysis === oversized) list.add(this.terms.intern(spaces.missing, oversizedTerm), 0);
     const entryCount = list.finish();
     const sections = analysis === undefined ? [] : this.#sectionsOf(analysis);
     if (version.deadlines.length > 0) sections.push({ field: deadlinesField, value: version.deadlines });
@@ -128,22 +139,32 @@ export class Content {
     this.entryCount += sign * this.documents.entryCountOf(id);
   }
 
-  #collectTerms({ values, tokens, isOversized }: Analysis): void {
+  /** Adds the terms of a document to `list`. Stops and returns false if they take more than `bytesMax`. */
+  #collectTerms({ values, tokens }: Analysis, bytesMax: number): boolean {
     const { terms } = this;
-    if (isOversized) list.add(terms.intern(spaces.missing, oversizedTerm), 0);
+    const endBytes = this.usedBytes + bytesMax;
+    let count = 0;
     for (const field of this.#fields) {
       const { id } = field;
       if (field.indexesMissing && values[id] === undefined)
         list.add(terms.intern(spaces.missing, String(id)), id);
       const space = field.type === "TEXT" ? spaces.words : spaceOf(field);
       const isStemmed = field.type === "TEXT" && field.isStemmed;
-      for (const token of tokens[id]!) {
+      for (const token of tokens[id] ?? []) {
         const term = terms.intern(space, token);
         list.add(term, id);
         const stem = isStemmed ? terms.stemOf(term, token) : term;
         if (stem !== term) list.add(stem, id);
+        if (++count % tokensPerCheck === 0 && this.usedBytes + list.peakBytes > endBytes) return false;
       }
     }
+    return true;
+  }
+
+  /** Empties `list`, and removes the terms that were created for it. */
+  #discardTerms(): void {
+    list.forEachTerm((term) => this.terms.removeIfUnused(term));
+    list.clear();
   }
 
   #sectionsOf({ values }: Analysis): Section[] {
@@ -233,6 +254,7 @@ function numbersIn(stored: Span | undefined): readonly number[] {
 }
 
 const stepsPerErasedEntry = 200;
+const tokensPerCheck = 1_024;
 const afterAllTerms = 2 ** 30 - 1;
 const noNumbers: readonly number[] = [];
 const list = new EntryList();

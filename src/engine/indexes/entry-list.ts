@@ -8,9 +8,19 @@ export class EntryList {
   #occurrences = new Float64Array(retained);
   #count = 0;
 
+  /** An estimate of the memory of this list after `finish`, and of the entries in the document. */
+  get peakBytes(): number {
+    return this.#occurrences.byteLength + 2 * 4 * entryWords * this.#count;
+  }
+
   add(term: number, field: number): void {
     if (this.#count === this.#occurrences.length) this.#makeRoom();
     this.#occurrences[this.#count++] = (term * fieldIds + field) * repeatsMax + 1;
+  }
+
+  /** Visits each term at least once. */
+  forEachTerm(visit: (term: number) => void): void {
+    for (let i = 0; i < this.#count; i++) visit(Math.floor(this.#occurrences[i]! / (fieldIds * repeatsMax)));
   }
 
   /** Fills `entries`, and returns their number. */

@@ -80,7 +80,7 @@ test("small indexes share pages, and leave the page count for log entries alone"
 test("a paused build is no work, and continues when there is room", () => {
   const { engine } = c;
   for (let i = 0; i < 40; i++) c.run("HSET", i, "t", "x".repeat(50_000));
-  engine.indexes.room = { freeBytes: () => -1, awaitsRelease: () => false };
+  engine.indexes.room.freeBytes = () => -1;
   create("i", "SCHEMA t TEXT SORTABLE NOINDEX");
   assert.match(count(), /^-OOM the index is incomplete/);
   assert.ok(engine.indexes.residentBytes < 1_600_000);
@@ -152,7 +152,7 @@ test("documents that are replaced in a full store cannot grow an index without b
   create("i", "SCHEMA t TEXT SORTABLE NOINDEX");
   for (let i = 0; i < 14; i++) c.run("HSET", i, "t", "x");
   assert.equal(count(), "14");
-  c.engine.indexes.room = { freeBytes: () => -1, awaitsRelease: () => false };
+  c.engine.indexes.room.freeBytes = () => -1;
   const large = Buffer.alloc(1_000_000, "x");
   for (let i = 0; i < 14; i++) {
     c.run("HSET", i, "t", large);
@@ -272,6 +272,23 @@ test("queries fail while a document exceeds the limit of size, values or work, a
   assert.match(c.run("FT.TAGVALS", "i", "t"), incomplete);
   c.run("JSON.ARRPOP", "k");
   assert.equal(count(), "1");
+});
+
+test("a document that exceeds the memory for one is given up early, and leaves no terms", () => {
+  const { indexes } = c.engine;
+  const incomplete = /^-TOO_LARGE the index is incomplete, because the key `k`/;
+  indexes.room.documentBytesMax = () => 200_000;
+  c.run("HSET", "small", "t", "d0w1 running");
+  for (const isBuilt of [false, true]) {
+    c.run("HSET", "k", "t", `running walking walked ${wordsOf(0, 10_000)}`);
+    if (!isBuilt) create("i");
+    assert.match(count(), incomplete);
+    assert.equal(statistics().terms, 4);
+    c.run("HSET", "k", "t", "x ".repeat(60_000));
+    assert.match(count(), incomplete);
+    c.run("HSET", "k", "t", wordsOf(0, 1_100));
+    assert.deepEqual([count("d0w1"), count("run"), count("walk")], ["2", "1", "0"]);
+  }
 });
 
 test("the heap and the work of a query are limited", () => {

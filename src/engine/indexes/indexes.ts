@@ -26,6 +26,8 @@ export interface Room {
   freeBytes(): number;
   /** Whether a build has to wait for memory that is being released, which the call may also start. `isAwaited` means that clients wait for it. */
   awaitsRelease(isAwaited: boolean): boolean;
+  /** The bytes that one document may take. It is indexed in one step, so `freeBytes` cannot stop it. */
+  documentBytesMax(): number;
 }
 
 /**
@@ -45,7 +47,11 @@ export type Readiness = "ready" | "working" | "awaitsMemory" | "paused";
 export class Indexes {
   /** The keyspace whose writes must be marked; undefined while there is no content. */
   keyspace: Keyspace | undefined = undefined;
-  room: Room = { freeBytes: () => Number.POSITIVE_INFINITY, awaitsRelease: () => false };
+  room: Room = {
+    freeBytes: () => Number.POSITIVE_INFINITY,
+    awaitsRelease: () => false,
+    documentBytesMax: () => Number.POSITIVE_INFINITY,
+  };
   readonly #host: Host;
   readonly #definitions: DefinitionSource;
   readonly #memory: IndexMemory;
@@ -276,9 +282,9 @@ export class Indexes {
   #processMarks(index: SearchIndex, steps: number): number {
     let used = 0;
     while (index.marks.count > 0 && used < steps) {
-      const mayGrow = this.#mayGrow(writeExcessBytes);
+      const bytesMax = this.#mayGrow(writeExcessBytes) ? this.room.documentBytesMax() : 0;
       const slice = Math.min(steps - used, limits.indexStepsPerSlice);
-      used += this.#change(index, () => index.processMarks(slice, mayGrow));
+      used += this.#change(index, () => index.processMarks(slice, bytesMax));
     }
     return used;
   }
@@ -300,7 +306,7 @@ export class Indexes {
 
   /** Continues a build for about `steps`, and returns the steps used. */
   #run(build: Build, steps: number): number {
-    const used = build.run(steps, this.keyspace!, this.#prefixes, this.#bytes);
+    const used = build.run(steps, this.keyspace!, this.#prefixes, this.#bytes, this.room.documentBytesMax());
     if (build.progress === 1) this.#end(build);
     return used;
   }

@@ -94,10 +94,10 @@ export class SearchIndex {
   }
 
   /**
-   * Processes marks for about `steps`, and returns the steps used. Without `mayGrow`, a changed document is left
-   * out, and a build has to add it.
+   * Processes marks for about `steps`, and returns the steps used. One document may take `bytesMax`. If that is 0, a
+   * changed document is left out, and a build has to add it.
    */
-  processMarks(steps: number, mayGrow: boolean): number {
+  processMarks(steps: number, bytesMax: number): number {
     const keyspace = this.#keyspace;
     for (this.#steps = 0; this.marks.count > 0 && this.#steps < steps; this.#steps += stepsPerKey) {
       const { bytes, from, to } = this.marks.shift(key);
@@ -109,16 +109,16 @@ export class SearchIndex {
         this.build !== undefined &&
         keyspace.hashOf(handle) >= this.build.cursor &&
         this.#content.documents.records.find(key) === 0;
-      this.#refresh(isDocument && !isAhead ? handle : 0, mayGrow);
+      this.#refresh(isDocument && !isAhead ? handle : 0, bytesMax);
     }
     return this.#steps;
   }
 
   /** Indexes a record for the build, and returns the steps used. An existing document is up to date or marked. */
-  add(handle: number): number {
+  add(handle: number, bytesMax: number): number {
     this.#steps = 0;
     readKeyOf(this.#keyspace.arena, handle, key);
-    if (this.#content.documents.records.find(key) === 0) this.#refresh(handle, true);
+    if (this.#content.documents.records.find(key) === 0) this.#refresh(handle, bytesMax);
     return this.#steps;
   }
 
@@ -156,7 +156,7 @@ export class SearchIndex {
   }
 
   /** Makes the document of `key` equal to the record `handle`, or removes it if that is 0. */
-  #refresh(handle: number, mayGrow: boolean): void {
+  #refresh(handle: number, bytesMax: number): void {
     const content = this.#content;
     const { documents } = content;
     const hash = documents.records.hash(key);
@@ -164,18 +164,18 @@ export class SearchIndex {
     const version = handle === 0 ? undefined : this.#versionOf(handle);
     if (version !== undefined && id !== 0 && documents.hasVersion(id, version)) return;
     if (id !== 0) this.#steps += documents.entryCountOf(id) * stepsPerToken;
-    if (version !== undefined && mayGrow && this.hasPages) {
-      content.put(id, key, hash, version, this.#analyze(handle));
+    if (version !== undefined && bytesMax > 0 && this.hasPages) {
+      content.put(id, key, hash, version, this.#analyze(handle, bytesMax), bytesMax);
       return;
     }
     if (id !== 0) content.remove(id);
     if (handle !== 0) this.omittedHash = Math.min(this.omittedHash, this.#keyspace.hashOf(handle));
   }
 
-  #analyze(handle: number): Analysis | undefined {
+  #analyze(handle: number, bytesMax: number): Analysis | undefined {
     const meter = new Meter();
     try {
-      const analysis = analyze(this.schema, openDocument(this.#keyspace, handle), meter);
+      const analysis = analyze(this.schema, openDocument(this.#keyspace, handle), meter, bytesMax);
       for (const tokens of analysis.tokens) this.#steps += (1 + tokens.length) * stepsPerToken;
       for (const values of analysis.values)
         if (Array.isArray(values?.numbers)) this.#steps += values.numbers.length * stepsPerToken;

@@ -27,7 +27,7 @@ export class Terms {
     return this.records.find(nameOf(space, text));
   }
 
-  /** Returns the ID of a term. If the term is new, the caller must add a document to it. */
+  /** Returns the ID of a term. If the term is new, the caller must add a document to it, or remove it. */
   intern(space: number, text: string): number {
     const { records } = this;
     const hash = records.hash(nameOf(space, text));
@@ -108,6 +108,13 @@ export class Terms {
     return position === count ? 0 : last;
   }
 
+  /** Removes a term that has neither documents nor references, if it still exists. */
+  removeIfUnused(term: number): void {
+    const { records } = this;
+    if (!records.has(term) || this.countOf(term) > 0) return;
+    if (records.wordsOf(term)[records.payloadOf(term) + referencesAt] === 0) this.#remove(term);
+  }
+
   #remove(term: number): void {
     const { records } = this;
     const stem = records.wordsOf(term)[records.payloadOf(term) + stemAt]!;
@@ -115,8 +122,8 @@ export class Terms {
     if (space !== spaces.stems) this.#ordered.remove(space, this.textOf(term), term);
     records.remove(term);
     if (stem === 0 || stem === term) return;
-    const references = --records.wordsOf(stem)[records.payloadOf(stem) + referencesAt]!;
-    if (references === 0 && this.countOf(stem) === 0) this.#remove(stem);
+    records.wordsOf(stem)[records.payloadOf(stem) + referencesAt]!--;
+    this.removeIfUnused(stem);
   }
 }
 

@@ -9,6 +9,7 @@ interface Parts {
   readonly replica: Replica;
   readonly clock: Clock;
   readonly memory: Pick<MemoryLimits, "total" | "of">;
+  readonly settings: { readonly memoryBytes: number };
 }
 
 /** Tells search indexes how much they may grow. It frees nothing itself, so it can be asked during a command. */
@@ -25,6 +26,13 @@ export class IndexRoom implements Room {
   freeBytes(): number {
     const { memory } = this.#parts;
     return Math.min(freeBytesIn(memory.total), freeBytesIn(memory.of(0)));
+  }
+
+  /** A document may take the free memory, because it has to fit again after a restart, and a little of the rest. */
+  documentBytesMax(): number {
+    const { memoryBytes } = this.#parts.settings;
+    const bytes = Math.max(0, this.freeBytes()) + memoryBytes * documentExcessShare;
+    return Math.min(bytes, memoryBytes * documentShareMax);
   }
 
   awaitsRelease(isAwaited: boolean): boolean {
@@ -56,3 +64,7 @@ function freeBytesIn(limit: MemoryLimit | undefined): number {
   if (limit === undefined || limit.budget.limitBytes === 0) return Number.POSITIVE_INFINITY;
   return limit.budget.assess().availableBytes + limit.budget.limitBytes * indexMarginShare;
 }
+
+/** The fractions of a member's memory by which one document may exceed `freeBytes`, and that it may take at most. */
+const documentExcessShare = 1 / 16;
+const documentShareMax = 1 / 8;

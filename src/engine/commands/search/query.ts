@@ -142,7 +142,7 @@ function checkComplete(reader: ContentReader): void {
   reader.forEachWith(term, (id) => {
     if (reader.has(id))
       throw tooLarge(
-        `the index is incomplete, because the key \`${shown(reader.keyOf(id))}\` has more than ${limits.searchDocumentBytesMax} indexed bytes, or ${limits.searchValuesMax} values in a field: split or delete it`,
+        `the index is incomplete, because the key \`${shown(reader.keyOf(id))}\` has more than ${limits.searchDocumentBytesMax} indexed bytes or ${limits.searchValuesMax} values in a field, or did not fit in the memory of this member: split or delete it`,
       );
   });
 }
