@@ -49,11 +49,11 @@ export class ContentReader implements IndexReader {
     return this.#view?.isLost === true;
   }
 
-  /** Keeps the reader's state until `close`, with at most `bytesMax` of memory. Call it before any other command executes. */
+  /** Keeps the reader's state until `close`, unless all views take more than `bytesMax`. Call it before any other command executes. */
   pin(bytesMax: number): void {
     if (this.#view !== undefined) return;
     this.#view = new View(expiredAsOf(this.#keyspace.context), bytesMax);
-    this.#content.views ??= new Views(this.#keyspace, this.#documents, this.#terms);
+    this.#content.views ??= new Views(this.#keyspace, this.#content.memory, this.#documents, this.#terms);
     this.#content.views.open(this.#view);
   }
 

@@ -18,13 +18,14 @@ import {
   type Version,
 } from "./documents.ts";
 import { EntryList } from "./entry-list.ts";
-import type { Memory } from "./index-memory.ts";
+import type { IndexMemory, Memory } from "./index-memory.ts";
 import { OrderedEntries } from "./ordered-entries.ts";
 import { Terms } from "./terms.ts";
 import type { Views } from "./views.ts";
 
 /** The data structures of one index, and their changes when a document is added, replaced or removed. See README.md. */
 export class Content {
+  readonly memory: IndexMemory;
   readonly documents: Documents;
   readonly terms: Terms;
   readonly ordered: OrderedEntries;
@@ -39,6 +40,7 @@ export class Content {
   readonly #fields: readonly Field[];
 
   constructor(memory: Memory, { fields }: Schema) {
+    this.memory = memory.shared;
     this.documents = new Documents(memory);
     this.ordered = new OrderedEntries(memory);
     this.terms = new Terms(memory, this.ordered);

@@ -41,6 +41,8 @@ export class IndexMemory {
   readonly nodes: Nodes;
   readonly recordOwners: Registry<RecordOwner> = new Registry();
   readonly treeOwners: Registry<TreeOwner> = new Registry();
+  /** The estimated heap of all open views. */
+  viewBytes = 0;
   readonly #pages: IndexPages;
   readonly #defragmenter: Defragmenter;
   /** The numbers of the record owners that were dropped. */

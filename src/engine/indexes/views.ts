@@ -3,6 +3,7 @@ import type { Keyspace } from "../storage/keys/keyspace.ts";
 import { mayHaveFieldTtls } from "../storage/trees/head.ts";
 import { Span } from "../storage/trees/item.ts";
 import type { Documents } from "./documents.ts";
+import type { IndexMemory } from "./index-memory.ts";
 import { bytesOfCopy, copyDocument, type IsExpired } from "./key-documents.ts";
 import type { Terms } from "./terms.ts";
 
@@ -15,14 +16,16 @@ export class View {
   /** The earlier number of documents, for each term where it has changed. */
   readonly counts: Map<number, number> = new Map();
   readonly isExpired: IsExpired;
-  /** The memory that the differences may still take. */
-  bytesLeft: number;
+  /** The memory of the differences. */
+  bytes = 0;
+  /** The limit for the sum of `bytes` over the views of all indexes. */
+  readonly bytesMax: number;
   /** Set if the differences have taken too much memory, or the content was discarded. The view cannot be used then. */
   isLost = false;
 
   constructor(isExpired: IsExpired, bytesMax: number) {
     this.isExpired = isExpired;
-    this.bytesLeft = bytesMax;
+    this.bytesMax = bytesMax;
   }
 }
 
@@ -34,6 +37,7 @@ export class Views {
   /** The retired documents that no view needs any more. */
   readonly garbage: number[] = [];
   readonly #keyspace: Keyspace;
+  readonly #memory: IndexMemory;
   readonly #documents: Documents;
   readonly #terms: Terms;
   readonly #open = new Set<View>();
@@ -43,7 +47,8 @@ export class Views {
   /** The number of retired documents of each term. */
   readonly #retiredCounts = new Map<number, number>();
 
-  constructor(keyspace: Keyspace, documents: Documents, terms: Terms) {
+  constructor(keyspace: Keyspace, memory: IndexMemory, documents: Documents, terms: Terms) {
+    this.#memory = memory;
     this.#keyspace = keyspace;
     this.#documents = documents;
     this.#terms = terms;
@@ -62,7 +67,8 @@ export class Views {
     for (const id of view.kept.keys())
       if (addTo(this.#keepers, id, -1) === 0 && this.#retired.has(id)) this.garbage.push(id);
     view.isLost = true;
-    view.kept.clear();
+    this.#memory.viewBytes -= view.bytes;
+    for (const differences of [view.kept, view.added, view.counts]) differences.clear();
   }
 
   closeAll(): void {
@@ -132,10 +138,11 @@ export class Views {
         view.counts.set(term, this.countOf(undefined, term));
   }
 
-  /** Counts memory of a view. Closes it and returns false if it has too much. */
+  /** Counts memory of a view. Closes the newest views while all have too much, and returns false if that included this one. */
   #charge(view: View, bytes: number): boolean {
-    view.bytesLeft -= bytes;
-    if (view.bytesLeft < 0) this.close(view);
+    view.bytes += bytes;
+    this.#memory.viewBytes += bytes;
+    while (this.#memory.viewBytes > view.bytesMax && !view.isLost) this.close([...this.#open].at(-1)!);
     return !view.isLost;
   }
 }

@@ -135,6 +135,20 @@ test("a query starts again if the old versions take too much memory, and still e
   assert.deepEqual(reply.match(/v\d+ /g), [`v${version} `, `v${version} `]);
 });
 
+test("concurrent queries share the memory for old versions, and the oldest keep their state", () => {
+  using _ = lowerLimits({ searchStepsPerSlice: 300, searchHeapBytesMax: 40_000 });
+  const query = ["old", "LIMIT", "0", "0"];
+  // The second round needs all the memory of the first.
+  for (let round = 0; round < 2; round++) {
+    const outs = Array.from({ length: 20 }, () => new ReplyWriter());
+    const slices = outs.map((out) => start(query, out));
+    write(round, "new");
+    for (const slice of slices) while (!slice());
+    const counts = outs.map((out) => show(decode(out)[0]!));
+    assert.deepEqual([counts[0], counts.at(-1)], [`[${documents - round}]`, `[${documents - round - 1}]`]);
+  }
+});
+
 const alternatives: Record<string, (n: number) => string> = {
   numbers: (n) => `@n:[${n} ${n}]`,
   words: (n) => `word${n}`,

@@ -189,7 +189,7 @@ function heapBytesMaxOf({ state }: Execution): number {
   return Math.min(state.limits.workingBytesMax, limits.searchHeapBytesMax);
 }
 
-/** The memory for the old versions of documents that change during a query, as a fraction of that for its results. */
+/** The memory for the old versions of documents that change during all queries, as a fraction of that for the results of one. */
 const keptShare = 1 / 4;
 const pausedBuild =
   "OOM the index is incomplete, because its build has paused at 'maxmemory': free memory, raise the limit, or drop the index";
