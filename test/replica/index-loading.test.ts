@@ -39,7 +39,7 @@ class Scene implements AsyncDisposable {
 
   control({ engine: { indexes } }: DurableRun): void {
     indexes.room = {
-      ...indexes.room,
+      documentBytesMax: () => Number.POSITIVE_INFINITY,
       freeBytes: () => this.bytesMax - indexes.residentBytes,
       awaitsRelease: () => this.isHeld,
     };
@@ -164,4 +164,40 @@ test("a member whose newest indexes do not fit serves with the older ones", asyn
   assert.ok(!run.durable.replica.isCatchingUp && run.engine.indexes.isPaused);
   scene.bytesMax = Number.POSITIVE_INFINITY;
   assert.equal(await count("large"), "*1\r\n:8\r\n");
+});
+
+test("short queries share a log entry with the writes of their pipeline, and long ones do not", async () => {
+  await using scene = await Scene.start("n1");
+  const run = scene.cluster.nodes.get("n1")!;
+  const client = run.client();
+  await scene.write("EVAL", "for i = 2, 2100 do redis.call('HSET', 'i:' .. i, 't', 'dog') end", "0");
+  const entriesFor = async (word: string, matches: number): Promise<number> => {
+    const before = run.durable.replica.status!.applyIndex;
+    const pairs = Array.from({ length: 5 }, (_, i) => {
+      void client.call("HSET", `i:${word}${i}`, "t", word);
+      return client.call("FT.SEARCH", "i", word, "LIMIT", "0", "0");
+    });
+    for (const [i, reply] of (await Promise.all(pairs)).entries())
+      assert.equal(reply, `*1\r\n:${matches + i + 1}\r\n`);
+    return run.durable.replica.status!.applyIndex - before;
+  };
+  assert.deepEqual([await entriesFor("fox", 1), await entriesFor("dog", 2_099)], [1, 5]);
+});
+
+test("a query does not delay log entries for a build that its pipeline starts", async () => {
+  await using scene = await Scene.start("n1");
+  const run = scene.cluster.nodes.get("n1")!;
+  const client = run.client();
+  const alter = (field: string): string[] => ["FT.ALTER", "i", "SCHEMA", "ADD", field, "TAG"];
+  const query = (): Promise<string> => client.call("FT.SEARCH", "i", "fox", "LIMIT", "0", "0");
+  scene.isHeld = true;
+  const replies = [client.call(...alter("a")), query(), client.call("SET", "k", "v")];
+  await scene.write("SET", "other", "v");
+  scene.isHeld = false;
+  assert.deepEqual(await Promise.all(replies), ["+OK\r\n", "*1\r\n:1\r\n", "+OK\r\n"]);
+
+  // Neither a script nor the write of another member can be predicted.
+  scene.isHeld = true;
+  void client.call("EVAL", "redis.call(unpack(ARGV))", "0", ...alter("b"));
+  assert.match(await query(), /^-LOADING kvorum is building/);
 });

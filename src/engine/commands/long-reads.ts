@@ -2,6 +2,7 @@ import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { firstKeyOf, parseKeyCount } from "../../protocol/commands/keys.ts";
 import { isLarge } from "../executor/long/runner.ts";
+import { forEachQueued } from "../executor/transaction.ts";
 import type { State } from "../state/state.ts";
 import { countOf, isTree } from "../storage/trees/head.ts";
 import { commandsById } from "./index.ts";
@@ -59,4 +60,15 @@ export function isLongRead(state: State, command: Command, args: Arguments, db: 
     counts.push(handle !== 0 && isTree(keyspace.arena, handle) ? countOf(keyspace.arena, handle) : 0);
   }
   return isLarge(isLong(counts, args), 0);
+}
+
+/** Whether a write may make the name of a search index refer to one that is not built. Scripts cannot be predicted. */
+export function mayStartBuild({ group, name, route }: Command, args: Arguments): boolean {
+  let mayStart = group === "search" || name === "swapdb";
+  if (route === "transaction")
+    forEachQueued(args, (queued, queuedArgs) => {
+      mayStart = mayStartBuild(queued, queuedArgs);
+      return !mayStart;
+    });
+  return mayStart;
 }

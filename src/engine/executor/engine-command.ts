@@ -31,7 +31,7 @@ interface Registration {
   /** The keyspace event for the keys that the command removes. Defaults to "del". */
   readonly removalEvent?: KeyspaceEvent;
   /**
-   * Lets the replication layer predict that a read will run in time slices. True means that it visits all
+   * Lets the replication layer predict that a read will run in time slices. True means that it may visit all
    * keys. A function returns the number of elements that it visits, given the size of the collection at each
    * of its keys.
    */

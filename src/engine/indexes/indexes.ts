@@ -162,6 +162,13 @@ export class Indexes {
     return this.#contents.get(name)!.index;
   }
 
+  /** Returns the content of an index if it is built. It indexes nothing, so there may be marks. */
+  findBuilt(name: string): SearchIndex | undefined {
+    const definition = this.find(name);
+    const content = definition && !this.#isOutdated ? this.#contents.get(definition.name) : undefined;
+    return content?.index.isBuilt ? content.index : undefined;
+  }
+
   /** Closes a pinned reader of an index, and schedules the removal of what was kept for it. */
   release(index: SearchIndex, reader: ContentReader): void {
     reader.close();

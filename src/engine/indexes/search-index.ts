@@ -88,7 +88,7 @@ export class SearchIndex {
     if (id === 0 || documents.invalidate(id)) this.marks.push(name);
   }
 
-  /** Returns a reader for one query. The index must be built, and have no marks. */
+  /** Returns a reader for one query. The index must be built. While it has marks, the reader serves only for estimates. */
   reader(): ContentReader {
     return new ContentReader(this.#content, this.#keyspace);
   }

@@ -17,6 +17,7 @@ import { asRead, commandOf } from "../../protocol/commands/table.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import type { Entry } from "../../raft/types.ts";
 import type { Origin } from "../contract.ts";
+import { indexing } from "../errors.ts";
 import { executeReadBeforeExpiry, executeWrite, isPerformedByOrigin, noOrigin } from "../execute.ts";
 import { expireBatch } from "../tick.ts";
 import type { WaitingClients } from "../waiting/waiting-clients.ts";
@@ -319,12 +320,12 @@ export class Applier {
   }
 
   /** Continues a time-sliced command until the time slice ends. Returns whether it is done. */
-  #runSlices({ slice, isRead }: SlicedCommand): boolean {
+  #runSlices({ slice, isRead, out }: SlicedCommand): boolean {
     const { executor } = this.#engine;
     try {
       do {
         executor.costlySteps = 0;
-        const isDone = slice();
+        const isDone = isRead ? this.#continueRead(slice, out) : slice();
         if (!isRead) this.#stepsLeft -= executor.costlySteps;
         if (isDone) return true;
       } while (!this.isTurnOver);
@@ -332,6 +333,18 @@ export class Applier {
     } catch (error) {
       throw isRead ? error : this.#commandFailed(error);
     }
+  }
+
+  /** Runs one slice of a read. A query that meets a build which was not predicted fails, because all entries would wait for it. */
+  #continueRead(slice: Slice, out: ReplyWriter): boolean {
+    let isDone = false;
+    const readiness = this.#engine.indexes.readinessDuring(() => {
+      isDone = slice();
+    });
+    if (isDone || readiness === "ready") return isDone;
+    slice(true);
+    out.error(indexing);
+    return true;
   }
 
   /** Reads the next command of the entry. Returns false after the last one. */

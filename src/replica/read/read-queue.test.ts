@@ -20,7 +20,7 @@ test("a read does not time out before an earlier read of its client", () => {
     const args = words(line);
     const options = { readMode: "linearizable", readQuorum: 0, readLagMs: 0, writeQuorum: 0 } as const;
     const consistency = { mode: "linearizable", quorum: 0, isCurrent: false } as const;
-    reads.add({ command: commandOf(args), args, db: 0, origin, ...options }, consistency, false);
+    reads.add({ command: commandOf(args), args, db: 0, origin, ...options }, consistency);
   };
   const heldMs = clock.monotonicMs();
   clock.move(1_000);

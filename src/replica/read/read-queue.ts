@@ -1,7 +1,12 @@
 import { limits } from "../../base/limits.ts";
 import { reached } from "../../base/reached.ts";
 import { isQuick } from "../../engine/commands/index.ts";
-import { mayMissExpiry, mayReadAhead, waitsForLongWrite } from "../../engine/commands/long-reads.ts";
+import {
+  isLongRead,
+  mayMissExpiry,
+  mayReadAhead,
+  waitsForLongWrite,
+} from "../../engine/commands/long-reads.ts";
 import type { Engine } from "../../engine/engine.ts";
 import type { Clock } from "../../platform/clock.ts";
 import { Arguments } from "../../protocol/arguments.ts";
@@ -56,6 +61,7 @@ interface OriginQueue {
   last: QueuedRead;
   /** The batch with the origin's last earlier command, if that was not answered when the first read arrived. */
   readonly after: Batch | undefined;
+  /** Whether a long read was found. That is checked only when a write follows. */
   hasLongRead: boolean;
   /** The time of the last applied entry when the first read found an expired key; -1 if it has not. */
   overdueAtMs: number;
@@ -107,11 +113,22 @@ export class ReadQueue {
 
   /** Whether an origin has a read that would delay the log entries after it if it moved into a batch. */
   hasLongRead(origin: Origin): boolean {
-    return this.#origins.size > 0 && this.#origins.get(origin)?.hasLongRead === true;
+    const queued = this.#origins.size > 0 ? this.#origins.get(origin) : undefined;
+    if (queued === undefined) return false;
+    const args = this.#args;
+    for (let read: QueuedRead | undefined = queued.first; read && !queued.hasLongRead; read = read.next)
+      queued.hasLongRead = this.isLong(read.command, args, read.group.requests.read(read.offset, args));
+    args.release();
+    return queued.hasLongRead;
   }
 
-  /** Queues a read. `isLong` predicts that it will run in time slices. */
-  add({ command, args, db, origin }: Request, consistency: Consistency, isLong: boolean): void {
+  /** Predicts whether a read will run in time slices. A query may have to wait for a build that a queued write starts. */
+  isLong(command: Command, args: Arguments, db: number): boolean {
+    const { engine, writes } = this.#parts;
+    return (command.group === "search" && writes.changesIndexes) || isLongRead(engine, command, args, db);
+  }
+
+  add({ command, args, db, origin }: Request, consistency: Consistency): void {
     const group = this.#join(consistency);
     const read = { group, command, offset: group.requests.add(args, db), next: undefined };
     const bytes = group.requests.length - read.offset + readOverheadBytes;
@@ -120,12 +137,11 @@ export class ReadQueue {
     const queued = this.#origins.get(origin);
     if (queued === undefined) {
       const after = this.#parts.writes.lastBatchOf(origin);
-      this.#origins.set(origin, { first: read, last: read, after, hasLongRead: isLong, overdueAtMs: -1 });
+      this.#origins.set(origin, { first: read, last: read, after, hasLongRead: false, overdueAtMs: -1 });
       return;
     }
     queued.last.next = read;
     queued.last = read;
-    queued.hasLongRead ||= isLong;
   }
 
   /** Lets the timeout of an origin's last read count from an earlier time, since which it had been held. */

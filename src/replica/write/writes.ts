@@ -1,4 +1,5 @@
 import { reached } from "../../base/reached.ts";
+import { mayStartBuild } from "../../engine/commands/long-reads.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { isCostly } from "../../engine/executor/work.ts";
 import { engineVersionMax } from "../../engine/version.ts";
@@ -131,6 +132,7 @@ export class Writes {
     this.#reads.moveToBatch(origin);
     this.#queue.addWrite(logged, db, origin, wanted, isBlocking ? pagesPerWait : undefined);
     if (signature !== undefined) this.#queue.addWork(signature);
+    if (this.#engine.indexDefinitions.size > 0 && mayStartBuild(command, args)) this.#queue.addIndexChange();
     return LATER;
   }
 

@@ -42,7 +42,7 @@ function noSuchIndex(name: string): string {
 }
 
 /** Returns the arguments after the name of the index. */
-export function wordsAfterName({ args }: Execution): string[] {
+export function wordsAfterName({ args }: Pick<Execution, "args">): string[] {
   const words: string[] = [];
   for (let i = 2; i < args.count; i++) words.push(args.text(i));
   return words;
