@@ -10,11 +10,38 @@ export function matcherOf(pattern: Pattern): (text: string) => boolean {
       return (text) => text.startsWith(wanted);
     case "suffix":
       return (text) => text.endsWith(wanted);
-    case "infix":
-      return (text) => text.includes(wanted);
+    case "infix": {
+      if (wanted.length <= builtInSearchBytesMax) return (text) => text.includes(wanted);
+      const countIn = counterOf(wanted);
+      return (text) => countIn(text) > 0;
+    }
     case "fuzzy":
       return fuzzyMatcherOf(wanted, pattern.edits);
   }
+}
+
+/** V8 can take quadratic time to search for a longer string. */
+const builtInSearchBytesMax = 128;
+
+/** Returns a function that counts the positions at which a text contains `part`, in linear time (Knuth, Morris and Pratt). */
+export function counterOf(part: string): (text: string) => number {
+  // For each length of a prefix of `part`, the length of the longest shorter prefix that it ends with.
+  const borders = new Int32Array(part.length + 1);
+  const extend = (matched: number, code: number): number => {
+    let length = matched;
+    while (length > 0 && (length === part.length || part.charCodeAt(length) !== code))
+      length = borders[length]!;
+    return part.charCodeAt(length) === code ? length + 1 : 0;
+  };
+  for (let at = 1; at < part.length; at++) borders[at + 1] = extend(borders[at]!, part.charCodeAt(at));
+  return (text) => {
+    let count = Number(part === "");
+    for (let at = 0, matched = 0; at < text.length; at++) {
+      matched = extend(matched, text.charCodeAt(at));
+      if (matched === part.length) count++;
+    }
+    return count;
+  };
 }
 
 /** Matches text within a Levenshtein distance of a word, in time proportional to `edits` times the length of the text. */

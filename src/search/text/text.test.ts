@@ -6,7 +6,7 @@ import { lowerLimits } from "../../../test/support/with-limits.ts";
 import { caseVariants } from "../../json/regex/unicode.ts";
 import type { TagField } from "../schema.ts";
 import { foldCase } from "./case.ts";
-import { matcherOf } from "./patterns.ts";
+import { counterOf, matcherOf } from "./patterns.ts";
 import { stemOf } from "./stem.ts";
 import { tagPiecesOf, tagsOf } from "./tags.ts";
 import { defaultStopWords, isSeparator, splitWords, wordPiecesOf } from "./words.ts";
@@ -93,6 +93,20 @@ test("a pattern matches the whole, the start, the end or any part", () => {
   const matches = { exact: ["ab"], prefix: ["ab", "abc"], suffix: ["ab", "cab"], infix: texts.slice(0, 4) };
   for (const match of ["exact", "prefix", "suffix", "infix"] as const)
     assert.deepEqual(texts.filter(matcherOf({ match, text: "ab" })), matches[match]);
+});
+
+test("occurrences are counted in linear time, and may overlap", async () => {
+  const letters = (maxLength: number) => fc.string({ unit: fc.constantFrom("a", "b"), maxLength });
+  await fc.assert(
+    fc.property(letters(30), letters(5), (text, part) => {
+      const starts = Array.from({ length: text.length + 1 }, (_, at) => text.startsWith(part, at));
+      assert.equal(counterOf(part)(text), starts.filter(Boolean).length);
+    }),
+  );
+  // `includes` takes hours for these.
+  const run = "a".repeat(1_000_000);
+  const matches = matcherOf({ match: "infix", text: `${run}b${run}` });
+  assert.deepEqual([run.repeat(6), `${run}${run}b${run}`].map(matches), [false, true]);
 });
 
 function levenshtein(a: readonly string[], b: readonly string[]): number {
