@@ -219,6 +219,15 @@ test("a score that Redis omits is 0", () => {
   assert.match(fromValkey(["type", "GEO"], ["gc_stats", []]), /^SCORE 0 /);
 });
 
+test("a field named weight may follow a TEXT field", () => {
+  const attributes = [
+    ["identifier", "name", "attribute", "name", "type", "TEXT", "SORTABLE"],
+    ["identifier", "weight", "attribute", "weight", "type", "NUMERIC"],
+  ];
+  const { fields } = parseSchema(definitionOf(["index_definition", [], "attributes", attributes]));
+  assert.equal(fields.map(({ name, type }) => `${name} ${type}`).join(), "weight NUMERIC,name TEXT");
+});
+
 test("definitions are compared by their meaning", () => {
   const hnsw = (dimensions: number, tuning: string): string =>
     `SCHEMA v VECTOR HNSW 8 TYPE FLOAT32 DIM ${dimensions} DISTANCE_METRIC L2 ${tuning}`;

@@ -53,7 +53,13 @@ export function definitionOf(reply: Reply): Definition {
   const stopWords = listOf(info.stopwords_list ?? info.stop_words ?? [...defaultStopWords]).map(textOf);
   if (!isDeepStrictEqual(new Set(stopWords), defaultStopWords))
     words.push("STOPWORDS", ...counted(stopWords));
-  return [...words, "SCHEMA", ...listOf(info.attributes).flatMap(fieldOf)];
+  const fields = listOf(info.attributes).map(fieldOf);
+  // After a TEXT field, FT.CREATE would read a field named `weight` as an option, so that one comes first.
+  const at = fields.findIndex(
+    ([identifier], i) => /^weight$/i.test(identifier!) && fields[i - 1]?.[3] === "TEXT",
+  );
+  if (at > 0) fields.unshift(...fields.splice(at, 1));
+  return [...words, "SCHEMA", ...fields.flat()];
 }
 
 function indexOptionOf(name: string, value: Reply | undefined): string[] {
