@@ -69,8 +69,8 @@ export function analyze(schema: Schema, document: Document, meter: Meter, bytesM
   return { values, tokens, length: Math.min(length, lengthMax) };
 }
 
-/** The tokens of long texts are not kept, but found again for each iteration. */
-function tokensOf(texts: readonly string[], field: Field, schema: Schema): Tokens {
+/** Returns the words or tags of the values of a field. Those of long texts are not kept, but found again for each iteration. */
+export function tokensOf(texts: readonly string[], field: Field, schema: Schema): Tokens {
   if (texts.reduce((bytes, text) => bytes + text.length + 1, 0) <= limits.searchPieceBytes)
     return texts.length === 1
       ? split(texts[0]!, field, schema)

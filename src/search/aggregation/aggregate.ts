@@ -8,7 +8,7 @@ import { Groups } from "./groups.ts";
 import { holdRow, KeptRows, orderBy } from "./kept-rows.ts";
 import { RowLoader } from "./loader.ts";
 import type { Aggregation, Grouping, RowContext, Stage, Step, Table } from "./pipeline.ts";
-import { bytesOf, identityOf, matchSlots, type Row, type RowWork, type Value } from "./rows.ts";
+import { bytesOf, identityOf, matchSlots, type Row, type RowWork, type Value, ValueKeys } from "./rows.ts";
 
 /** The rows that enter a stage. `forEach` visits them in an order that differs between members. */
 interface Input extends Pick<RowContext, "compare" | "identify"> {
@@ -56,7 +56,7 @@ class Run implements RowWork {
         });
         continue;
       }
-      const groups = new Groups({ ...context, ...ordered, work: this }, grouping);
+      const groups = new Groups({ ...context, ...ordered, work: this, keys: new ValueKeys() }, grouping);
       yield* this.#runStage(stage, ordered, (row) => groups.add(row));
       input = this.#groupRows(groups, grouping);
     }

@@ -8,7 +8,7 @@ import { SearchError } from "../errors.ts";
 import { ExactSum } from "./exact-sum.ts";
 import { RowExpressionParser } from "./expressions.ts";
 import { builtins } from "./functions.ts";
-import type { Value } from "./rows.ts";
+import { compareValues, type Value, ValueKeys } from "./rows.ts";
 
 const properties = new Map<string, Value | undefined>([
   ["n", 7],
@@ -54,6 +54,9 @@ test("operators have the precedence and the conversions of Redis", () => {
     "1 || 0 && 0": 1,
     "0 && @missing": 0,
     "!'' && !0 && !NULL && @list": 1,
+    "!@text == 'other'": 1,
+    "!@n - 7": 1,
+    "!@n > 9 && 0": 0,
     "@missing || 1": /^Could not find the value/,
     "exists(@missing) + exists( @nothing ) + exists(@n)": 1,
     "case(exists(@missing), @missing, 'it\\'s \\n')": "it's \\n",
@@ -77,6 +80,7 @@ test("functions of numbers, strings and places", () => {
     "strlen(@text) + startswith(@text, 'He')": 6,
     "strlen(@n)": /expected a string/,
     "contains('aaa', 'aa') * 10 + contains('ab', '')": 23,
+    [`contains('${"a".repeat(2_000_000)}', '${"a".repeat(300_000)}b${"a".repeat(300_000)}')`]: 0,
     "substr(@text, 1, 3)": "ell",
     "substr(@text, -3, -1)": "ll",
     "substr(@text, -9, 2)": "",
@@ -172,6 +176,25 @@ test("depth and size are bounded, and a long chain is not deep", () => {
   for (const part of ["'\\", "\\'", "@\\", "11", "  "])
     assert.throws(() => evaluate(`${part.repeat(half - 1)}#`), SearchError, part);
   assert.throws(() => evaluate("1".repeat(2 * half + 1)), { message: /^TOO_LARGE .* bytes/ });
+});
+
+test("only equal values share a key, which is short enough for V8 to hash", () => {
+  const keys = new ValueKeys();
+  const long = "a".repeat(40_000);
+  const values = [1, "1", null, ["1"], "\0null;", "\0#,0,0,1", long, `${long}b`, `b${long}`, [long]];
+  const found = values.map((value) => keys.of(value));
+  assert.equal(new Set(found).size, values.length);
+  assert.deepEqual(
+    structuredClone(values).map((value) => keys.of(value)),
+    found,
+  );
+  assert.ok(found.every((key) => String(key).length < 100));
+});
+
+test("lists and maps are compared up to their first difference", () => {
+  const map = (...numbers: number[]): Value => new Map(numbers.map((number, at) => [`f${at}`, number]));
+  const ordered = [[], [9], [9, 1], [10], map(), map(9), map(9, 1), map(10)];
+  assert.deepEqual(ordered.toReversed().sort(compareValues), ordered);
 });
 
 test("a sum is rounded once, so that it does not depend on the order", async () => {

@@ -73,7 +73,7 @@ export class RowExpressionParser {
   #operand(): Expression {
     if (this.#accept("(")) return this.#closed(this.#inner());
     if (this.#accept("!")) {
-      const operand = this.#nested(() => this.#operand());
+      const operand = this.#nested(() => this.#chain(levels.indexOf(comparisons)));
       return (row, work) => Number(!isTrue(operand(row, work)));
     }
     if (this.#isProperty()) {
@@ -105,11 +105,11 @@ export class RowExpressionParser {
       return (row, work) => (isTrue(condition!(row, work)) ? ifTrue! : ifFalse!)(row, work);
     }
     if (name === "matched_terms") {
-      const [count = () => matchedTermsMax] = this.#arguments(name, 0, 1);
+      const [count] = this.#arguments(name, 0, 1);
       const slot = this.#names.slotOfMatchedTerms();
       return (row, work) => {
-        const terms = (row[slot] as readonly Value[]).slice(0, matchedTermsMax);
-        return terms.length === 0 ? null : terms.slice(0, Math.max(1, operandOf(count(row, work))));
+        const [terms, wanted = 0] = [row[slot] as readonly Value[], numberOf(count?.(row, work))];
+        return terms.length === 0 ? null : wanted >= 1 ? terms.slice(0, wanted) : terms;
       };
     }
     const builtin = builtins.get(name);
@@ -193,7 +193,6 @@ export class RowExpressionParser {
 /** Matches a number, a property, a name, a string, an operator, any other character, or the end. */
 const tokenPattern =
   /[ \t-\r]*((?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?|@[\w\x80-\xff]*(?:\\.[\w\x80-\xff]*)*|\w+|"[^"\\]*(?:\\.[^"\\]*)*"|'[^'\\]*(?:\\.[^'\\]*)*'|[<>=!]=|&&|\|\||.|$)/sy;
-const matchedTermsMax = 100;
 /** Steps (engine/costs.ts) to evaluate one token, and to read one byte of a string. */
 const stepsPerToken = 20;
 const stepsPerByte = 4;

@@ -1,5 +1,6 @@
 import { SearchError } from "../errors.ts";
 import { metersBetween } from "../evaluation/locations.ts";
+import { counterOf } from "../text/patterns.ts";
 import { formatNumber, numberOf, type RowWork, type Value } from "./rows.ts";
 import { type Day, dayOf, formatTime, parseTime, secondsMax, secondsPerDay } from "./times.ts";
 
@@ -27,7 +28,7 @@ export const builtins: ReadonlyMap<string, Builtin> = new Map<string, Builtin>([
   ["upper", changingCase(0x61, 0x7a)],
   ["strlen", [1, 1, ([text]) => stringOf(text).length]],
   ["startswith", [2, 2, ([text, prefix]) => Number(stringOf(text).startsWith(stringOf(prefix)))]],
-  ["contains", [2, 2, ([text, part], work) => countOccurrences(stringOf(text), stringOf(part), work)]],
+  ["contains", [2, 2, ([text, part]) => counterOf(stringOf(part))(stringOf(text))]],
   ["substr", [3, 3, substring]],
   ["split", [1, 3, split]],
   ["format", [1, Number.POSITIVE_INFINITY, format]],
@@ -82,14 +83,6 @@ function changingCase(first: number, last: number): Builtin {
     return bytes.toString("latin1");
   };
   return [1, 1, ([text]) => (typeof text === "string" ? change(text) : null)];
-}
-
-function countOccurrences(text: string, part: string, work: RowWork): number {
-  if (part === "") return text.length + 1;
-  let count = 0;
-  for (let at = text.indexOf(part); at >= 0; at = text.indexOf(part, at + 1), count++)
-    work.spend(20 + part.length);
-  return count;
 }
 
 function substring([value, offset, count]: readonly Value[]): string {

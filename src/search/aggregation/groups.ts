@@ -1,7 +1,7 @@
 import type { Steps } from "../evaluation/context.ts";
 import { holdRow } from "./kept-rows.ts";
 import type { Accumulator, Grouping, RowContext } from "./pipeline.ts";
-import { isList, keyOf, type Row, type Value } from "./rows.ts";
+import { bytesOf, isList, type Row, type Value } from "./rows.ts";
 
 interface Group {
   readonly values: readonly Value[];
@@ -42,8 +42,8 @@ export class Groups {
 
   #groupOf(values: readonly Value[]): Group {
     const context = this.#context;
-    const key = values.length === 0 ? 0 : keyOf(values.length === 1 ? values[0]! : values);
-    if (typeof key === "string") context.work.spend(key.length);
+    const key = values.length === 0 ? 0 : context.keys.of(values.length === 1 ? values[0]! : values);
+    if (typeof key === "string") context.work.spend(bytesOf(values));
     let group = this.#groups.get(key);
     if (group === undefined) {
       const { reducers } = this.#grouping;

@@ -40,7 +40,7 @@ export class RowLoader {
       case "distance":
         return measuring(context, source.distance);
       case "hash":
-        return (id) => this.#fieldsOf(this.#open(id) as HashDocument);
+        return (id) => this.#fieldsOf(this.#open(id) as HashDocument, work);
       case "matchedTerms": {
         const termsOf = matchingTerms(context, this.#schema, this.#query, work);
         return (id) => termsOf(this.#open(id));
@@ -48,7 +48,7 @@ export class RowLoader {
       case "document":
         return (id) => {
           const value = this.#attributes.read(this.#open(id), source.location);
-          if (typeof value === "object") return this.#textOf(value, work);
+          if (typeof value === "object") return value && this.#textOf(value, work);
           return typeof value === "bigint" ? Number(value) : value;
         };
     }
@@ -61,10 +61,9 @@ export class RowLoader {
     return this.#document;
   }
 
-  #fieldsOf(hash: HashDocument): Map<string, Value> {
-    const { meter } = this.#context;
+  #fieldsOf(hash: HashDocument, work: RowWork): Map<string, Value> {
     const fields = new Map<string, Value>();
-    hash.forEach((name, value) => void fields.set(this.#textOf(name, meter), this.#textOf(value, meter)));
+    hash.forEach((name, value) => void fields.set(this.#textOf(name, work), this.#textOf(value, work)));
     return fields;
   }
 

@@ -1,11 +1,10 @@
+import { tokensOf } from "../analysis.ts";
 import type { Document } from "../document.ts";
 import { type Context, stepsPerTest, stepsPerTextByte } from "../evaluation/context.ts";
 import type { Query } from "../query.ts";
 import type { Schema, TagField, TextField } from "../schema.ts";
 import { matcherOf } from "../text/patterns.ts";
 import { stemOf } from "../text/stem.ts";
-import { tagsOf } from "../text/tags.ts";
-import { splitWords } from "../text/words.ts";
 import { readValues } from "../values.ts";
 import type { RowWork } from "./rows.ts";
 
@@ -20,26 +19,26 @@ interface Selector {
 /** Returns a function that lists the terms of a query that a document has, in the order of the query. */
 export function matchingTerms(
   { meter }: Context,
-  { stopWords }: Schema,
+  schema: Schema,
   query: Query,
   work: RowWork,
 ): (document: Document) => string[] {
   const selectors = selectorsOf(query);
-  const tokensOf = (field: TermField, document: Document): string[] =>
-    (readValues(field, document, meter)?.texts ?? []).flatMap((text) => {
-      work.spend(text.length * stepsPerTextByte);
-      return field.type === "TAG" ? tagsOf(text, field) : splitWords(text, stopWords);
-    });
+  const read = (field: TermField, document: Document): Set<string> => {
+    const texts = readValues(field, document, meter)?.texts ?? [];
+    for (const text of texts) work.spend(text.length * stepsPerTextByte);
+    return new Set(tokensOf(texts, field, schema));
+  };
   return (document) => {
     const tokens = new Map<TermField, ReadonlySet<string>>();
     const terms = new Set<string | undefined>();
     for (const { fields, match } of selectors)
       for (const field of fields) {
-        if (!tokens.has(field)) tokens.set(field, new Set(tokensOf(field, document)));
+        if (!tokens.has(field)) tokens.set(field, read(field, document));
         work.spend(stepsPerTest + tokens.get(field)!.size * stepsPerToken);
         for (const token of tokens.get(field)!) terms.add(match(token, field));
       }
-    return [...terms].filter((term) => term !== undefined);
+    return [...terms].filter((term) => term !== undefined).slice(0, termsMax);
   };
 }
 
@@ -66,5 +65,7 @@ function selectorsOf(query: Query): Selector[] {
   return [{ fields, match }];
 }
 
+/** Redis returns no more terms than this. */
+const termsMax = 100;
 /** Steps (engine/costs.ts) to stem a word, or to match it with a pattern. */
 const stepsPerToken = 200;

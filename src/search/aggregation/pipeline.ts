@@ -3,7 +3,7 @@ import type { Compare } from "../evaluation/sorting.ts";
 import type { Distance, Location, Request, Scorer } from "../query.ts";
 import type { Field } from "../schema.ts";
 import type { Expression } from "./expressions.ts";
-import type { Column, Row, RowWork, SortKey, Value } from "./rows.ts";
+import type { Column, Row, RowWork, SortKey, Value, ValueKeys } from "./rows.ts";
 
 /** The arguments of FT.AGGREGATE, resolved for one schema. */
 export interface Aggregation extends Pick<Request, "query" | "nearest"> {
@@ -72,6 +72,7 @@ export interface Accumulator {
 /** The context of the rows of one stage. */
 export interface RowContext extends Context {
   readonly work: RowWork;
+  readonly keys: ValueKeys;
   /** The order of the rows. It has no ties, and is the same on every member. */
   readonly compare: Compare<Row>;
   /** Returns a string that no other row has, and that is the same on every member. */

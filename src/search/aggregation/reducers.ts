@@ -13,9 +13,7 @@ import {
   type Column,
   compareValues,
   entriesOf,
-  identityOf,
   isList,
-  keyOf,
   numberOf,
   type Row,
   type SortKey,
@@ -143,7 +141,7 @@ class Distinct implements Accumulator {
     if (value === null) return;
     const bytes = bytesOf(value);
     this.#context.work.spend(stepsPerValue + bytes);
-    const key = keyOf(value);
+    const key = this.#context.keys.of(value);
     if (this.#values.has(key)) return;
     this.#context.hold(entryBytes + (key === value ? bytes : 2 * bytes));
     this.#values.set(key, value === 0 ? 0 : value);
@@ -209,9 +207,12 @@ function quantile(slot: number, share: number): Reducer {
   });
 }
 
+/** Returns the reducer for the value of the first row. As in Redis, a row whose key is null comes last in both directions. */
 function first(slot: number, keys: readonly SortKey[]): Reducer {
+  const lacksKey = (row: Row): number => Number(keys.some((key) => (row[key.slot] ?? null) === null));
   return (context) => {
-    const kept = new KeptRows(context, 1, orderBy(context, keys, context.compare));
+    const compare = orderBy(context, keys, context.compare);
+    const kept = new KeptRows(context, 1, (a, b) => lacksKey(a) - lacksKey(b) || compare(a, b));
     return {
       add: (row) => kept.add(row),
       *finish() {
@@ -270,10 +271,10 @@ function collect(columns: readonly Column[], { keys, offset, count }: Window, is
         const collected = new Map<string | number, Value>();
         for (const row of yield* kept.sorted()) {
           const entries = entriesOf(columns, row);
-          const key = isDistinct ? identityOf(entries) : collected.size;
+          const key = isDistinct ? context.keys.of(entries) : collected.size;
           if (!collected.has(key)) collected.set(key, entries);
           const bytes = bytesOf(entries);
-          context.hold(bytes);
+          context.hold(isDistinct ? 2 * bytes : bytes);
           context.meter.spend(stepsPerValue + 2 * bytes);
           if (context.isDue()) yield;
         }

@@ -64,12 +64,13 @@ export function compareValues(a: Value, b: Value): number {
   const difference = rankOf(a) - rankOf(b);
   if (difference !== 0 || a === null || b === null) return difference;
   if (typeof a !== "object") return a < b ? -1 : a > b ? 1 : 0;
-  if (!isList(a) || !isList(b)) return compareValues(identityOf(a), identityOf(b));
-  for (let i = 0; i < a.length && i < b.length; i++) {
-    const order = compareValues(a[i]!, b[i]!);
+  const others = (b as typeof a)[Symbol.iterator]();
+  for (const element of a) {
+    const { done, value } = others.next();
+    const order = done ? 1 : compareValues(element, value);
     if (order !== 0) return order;
   }
-  return a.length - b.length;
+  return others.next().done ? 0 : -1;
 }
 
 function rankOf(value: Value): number {
@@ -100,10 +101,20 @@ export function identityOf(value: Value): string {
   return `${identity}]`;
 }
 
-/** Returns a key of a Map that only equal values share. A number, and almost every string, is its own key. */
-export function keyOf(value: Value): Value {
-  const isPlain = typeof value === "string" ? value.charCodeAt(0) !== 0 : typeof value === "number";
-  return isPlain ? value : `\0${identityOf(value)}`;
+/** Gives values keys for a Map that only equal values share. A number, and almost every string, is its own key. */
+export class ValueKeys {
+  /** Numbers the pieces of long keys. V8 hashes those by their length alone, so a Map would compare each with all others. */
+  readonly #pieces = new Map<string, number>();
+
+  of(value: Value): string | number {
+    if (typeof value === "number") return value;
+    const key = typeof value === "string" && value.charCodeAt(0) !== 0 ? value : `\0${identityOf(value)}`;
+    if (key.length <= hashedLengthMax) return key;
+    const parts: (string | number)[] = ["\0#"];
+    for (let at = 0; at < key.length; at += hashedLengthMax)
+      parts.push(this.#pieces.getOrInsert(key.slice(at, at + hashedLengthMax), this.#pieces.size));
+    return parts.join();
+  }
 }
 
 /** Estimates the memory of a value or a row. */
@@ -117,5 +128,6 @@ export function bytesOf(value: Value | Row | undefined): number {
 
 /** The longest text of a double without an exponent. */
 const numberBytesMax = 1_100;
+const hashedLengthMax = 16_383;
 const scalarBytes = 24;
 const listBytes = 64;

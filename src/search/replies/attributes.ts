@@ -18,10 +18,10 @@ export class AttributeReader {
   }
 
   /**
-   * Returns a hash field, or the first match of a path: a string without quotes, a number, a boolean as 1 or 0, and
+   * Returns a hash field, or the first match of a path: a string without quotes, a number, a boolean as 1 or 0, null, and
    * anything else as JSON text. Bytes are valid until the next call.
    */
-  read(document: Document, { identifier, path }: Location): Bytes | number | bigint | undefined {
+  read(document: Document, { identifier, path }: Location): Bytes | number | bigint | null | undefined {
     if (document.keyType === "HASH") return document.get(identifier);
     const { bytes, root } = document;
     const matches = path && this.#selection.select(bytes, root, path.segments);
@@ -30,7 +30,7 @@ export class AttributeReader {
     // Clients parse the attribute `$` as JSON, whatever the type of the document.
     switch (at === root ? "object" : typeAt(bytes, at)) {
       case "null":
-        return undefined;
+        return null;
       case "boolean":
         return Number(bytes[at] === tags.true);
       case "number":

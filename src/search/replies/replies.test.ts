@@ -127,8 +127,15 @@ test("distances come first, and a JSON document follows its sort attribute", () 
     assert.deepEqual(search(document, query, options), [7, "k\n", attributes], options);
 });
 
-test("RETURN gives the first match of a JSON path, and omits null", () => {
-  const attributes = { l: 'x"', "$.b": "1", "$.c": "0", "$.i": "18446744073709551615", "$.o": '{"k":[1]}' };
+test("RETURN gives the first match of a JSON path, even if it is null", () => {
+  const attributes = {
+    l: 'x"',
+    "$.b": "1",
+    "$.c": "0",
+    "$.z": null,
+    "$.i": "18446744073709551615",
+    "$.o": '{"k":[1]}',
+  };
   const reply = search(json, "*", "RETURN 8 l $.b $.c $.z $.none b $.i $.o");
   assert.deepEqual(reply, [7, "k\n", Object.entries(attributes).flat()]);
 });

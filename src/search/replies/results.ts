@@ -153,7 +153,7 @@ class HitWriter {
     let count = 0;
     for (const { name, source } of whole?.keyType === "JSON" ? this.#ofJson : this.#listed) {
       this.#meter.spend(stepsPerString);
-      let value: Bytes | string | undefined;
+      let value: Bytes | string | null | undefined;
       if ("vector" in source) value = this.#distanceText(distances.get(source));
       else {
         document ??= this.#open(id);
@@ -164,7 +164,8 @@ class HitWriter {
       }
       if (value === undefined) continue;
       this.#string(name);
-      this.#string(value);
+      if (value === null) this.#out.null();
+      else this.#string(value);
       count++;
     }
     return whole?.keyType === "HASH" ? count + this.#writeHash(whole) : count;

@@ -134,7 +134,11 @@ class Pipeline {
     if (isSorted && (field.type === "TEXT" || field.type === "TAG"))
       return values && sortTextOf(field, values);
     const value = new AttributeReader(new Meter()).read(document, field);
-    return typeof value === "object" ? textOf(value) : value === undefined ? undefined : Number(value);
+    return typeof value === "object"
+      ? value && textOf(value)
+      : value === undefined
+        ? undefined
+        : Number(value);
   }
 
   #evaluate(text: string): Value[] {
@@ -194,7 +198,13 @@ class Pipeline {
           );
     }
     const [name, order] = [this.#use(list[0]!), this.#orderOf(list.slice(1))];
-    if (reducer === "FIRST_VALUE") return (rows) => sortedBy(rows, order)[0]!.properties.get(name) ?? null;
+    if (reducer === "FIRST_VALUE")
+      return (rows) => {
+        const sorted = sortedBy(rows, order);
+        const keyed = sorted.find(({ properties }) => order.every(([by]) => properties.get(by) !== null));
+        const hasKey = keyed && order.every(([by]) => keyed.properties.get(by) !== undefined);
+        return (hasKey ? keyed : sorted[0]!).properties.get(name) ?? null;
+      };
     return (rows) => {
       const present = rows.filter(({ properties }) => properties.get(name) !== undefined);
       const values = present.map(({ properties }) => properties.get(name)!);

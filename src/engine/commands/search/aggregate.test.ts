@@ -71,6 +71,11 @@ test("each reducer has the result of Redis", () => {
   assert.equal(rows("GROUPBY 0 REDUCE COUNT 0", "nothing"), "0");
 });
 
+test("FIRST_VALUE prefers any key to null", () => {
+  const key = "LOAD 1 size APPLY case(exists(@size),@size,NULL) AS k";
+  assert.equal(rows(`${key} GROUPBY 0 REDUCE FIRST_VALUE 3 @name BY @k AS r`), "1 | r,running late");
+});
+
 test("RANDOM_SAMPLE draws evenly from its group", () => {
   for (let i = 0; i < 1_000; i++) c.run("HSET", `f:s${i}`, "type", "many", "size", i);
   const sample = rows("GROUPBY 0 REDUCE RANDOM_SAMPLE 2 @size 200 AS r", "@type:{many}").split(",").slice(1);
@@ -93,6 +98,8 @@ test("LOAD returns the text of the document, and a SORTABLE field otherwise has 
   assert.match(rows("LOAD * APPLY @size*2 AS double", "late"), /^1 \| double,3,.*size,1\.50/);
   assert.equal(rows("LOAD * FILTER exists(@other)"), "1 | name,notes,other,x");
   c.run("FT.CREATE", "j", ..."ON JSON SCHEMA $.n AS n NUMERIC".split(" "));
+  c.run("JSON.SET", "doc", "$", '{"n":null}');
+  assert.equal(c.run("FT.AGGREGATE", "j", "*", "FILTER", "@n!=1"), '[1, ["n", nil]]');
   c.run("JSON.SET", "doc", "$", '{"n":2,"list":[1,"a"],"yes":true}');
   assert.equal(
     c.run("FT.AGGREGATE", "j", ..."* LOAD 4 $.list $.yes AS yes APPLY @n+@yes AS sum LOAD *".split(" ")),
@@ -136,6 +143,7 @@ test("scores, distances and matched terms are properties", () => {
   );
   assert.equal(rows("APPLY matched_terms() AS t", "(la* | run) -notes"), "2 | t,late,run | t,run");
   assert.equal(rows("APPLY matched_terms(1) AS t VERBATIM", "late running | run"), "1 | t,late");
+  assert.equal(rows("APPLY matched_terms(0) AS t VERBATIM", "late running"), "1 | t,late,running");
 });
 
 test("RESP3 has a map for each row", () => {
@@ -181,6 +189,11 @@ test("groups need memory only for themselves, and values that double are stopped
   for (const pipeline of ["GROUPBY 1 @size", "LOAD *", "GROUPBY 0 REDUCE TOLIST 1 @size"])
     assert.match(rows(pipeline), /^TOO_LARGE FT.AGGREGATE needs too much memory/, pipeline);
   assert.match(rows("APPLY format('%s%s',@name,@name) AS name ".repeat(40), "notes"), /^TOO_LARGE one row/);
+  c.run("HSET", "f:3", "other", "x".repeat(1_000_000));
+  assert.match(
+    rows("LOAD * FILTER exists(@other) GROUPBY 0 REDUCE COLLECT 2 FIELDS *", "notes"),
+    /^TOO_LARGE one row/,
+  );
   const lists = ["a", "b", "c"].map((name) => `APPLY split('${"x,".repeat(100)}') AS ${name}`);
   assert.match(rows(`${lists.join(" ")} GROUPBY 3 @a @b @c`, "notes"), /^TOO_LARGE one row/);
 });
