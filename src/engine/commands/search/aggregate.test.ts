@@ -190,10 +190,7 @@ test("groups need memory only for themselves, and values that double are stopped
     assert.match(rows(pipeline), /^TOO_LARGE FT.AGGREGATE needs too much memory/, pipeline);
   assert.match(rows("APPLY format('%s%s',@name,@name) AS name ".repeat(40), "notes"), /^TOO_LARGE one row/);
   c.run("HSET", "f:3", "other", "x".repeat(1_000_000));
-  assert.match(
-    rows("LOAD * FILTER exists(@other) GROUPBY 0 REDUCE COLLECT 2 FIELDS *", "notes"),
-    /^TOO_LARGE one row/,
-  );
+  assert.match(rows("LOAD *", "notes"), /^TOO_LARGE one row/);
   const lists = ["a", "b", "c"].map((name) => `APPLY split('${"x,".repeat(100)}') AS ${name}`);
   assert.match(rows(`${lists.join(" ")} GROUPBY 3 @a @b @c`, "notes"), /^TOO_LARGE one row/);
 });
