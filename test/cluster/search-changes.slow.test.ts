@@ -56,7 +56,7 @@ test("a restricted user at a follower changes a schema by the guide, and no quer
   assert.deepEqual([...(await application.ft.tagVals("catalog", "genre"))], ["g0", "g1"]);
   assert.equal((await application.ft.configGet("MAXSEARCHRESULTS")).MAXSEARCHRESULTS, "1000000");
 
-  await operator.ft.alter("catalog", { year: "NUMERIC" });
+  await operator.ft.alter("catalog", { price: "NUMERIC" });
   await cluster.shutdown(leader);
   await cluster.restart(leader);
   using restarted = await RawClient.connect(leader.port, leader.host);

@@ -81,8 +81,26 @@ test("a cursor ends with DEL or with its index, and is unknown to another node",
   assert.match(String(await run.admin(`FT.CURSOR READ i ${deleted}`)), notFound);
   await run.admin("FT.DROPINDEX i");
   assert.equal(await run.admin(`FT.CURSOR READ i ${dropped}`), "-i: no such index");
-  await run.admin(create);
+  await run.admin(create.replace("d:", "other:"));
   assert.match(String(await run.admin(`FT.CURSOR READ i ${dropped}`)), notFound);
+});
+
+test("a cursor outlasts a change of the schema", async () => {
+  await using run = await start();
+  await run.admin("FT.ALIASADD alias i");
+  let { id } = pageOf(await run.joe("FT.AGGREGATE alias * LOAD 1 n WITHCURSOR COUNT 1"));
+  const changes = [
+    "FT.ALTER i SCHEMA ADD t TAG",
+    create.replace(" i ", " j "),
+    "FT.ALIASUPDATE alias j",
+    "FT.DROPINDEX i",
+  ];
+  for (const [n, change] of changes.entries()) {
+    assert.equal(await run.admin(change), "OK");
+    const page = pageOf(await run.joe(`FT.CURSOR READ alias ${id}`));
+    assert.equal(page.numbers, String(n + 1));
+    ({ id } = page);
+  }
 });
 
 test("scripts and transactions can neither aggregate nor read a cursor", async () => {

@@ -186,7 +186,11 @@ export class Dispatcher implements Owner {
       if (!operation.extendsTimeout(error)) operation.fail(error);
       else if (!operation.isOver) this.#deadlines.add(operation, this.#parts.settings.timeoutMs);
     } else {
-      const message = `the operation timed out: check that the cluster is available, or increase the timeout${reason}`;
+      const isQuery = operation.index !== undefined && lastError === undefined;
+      const advice = isQuery
+        ? "check with FT.INFO whether its index is being built"
+        : "check that the cluster is available";
+      const message = `the operation timed out: ${advice}, or increase the timeout${reason}`;
       operation.fail(new KvClientError("TIMEOUT", message, "no", { cause: lastError }));
     }
   }

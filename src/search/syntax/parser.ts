@@ -35,7 +35,11 @@ export class QueryParser {
     if (lexer.is("end")) return { query: none, nearest: undefined };
     let query = this.#firstOperand(scope);
     let nearest: Nearest | undefined;
-    if (lexer.is("=>[") && !this.#isDialect1) {
+    if (lexer.is("=>[")) {
+      if (this.#isDialect1)
+        throw new SearchError(
+          `Syntax error at offset ${lexer.start} near ${lexer.text}: KNN needs DIALECT 2`,
+        );
       nearest = parseNearest(this.#context);
       if (query === vanished) query = { kind: "all" };
     } else if (query.kind !== "all") query = this.#expression(scope, query);

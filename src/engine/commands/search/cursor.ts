@@ -18,8 +18,8 @@ import { paceOf } from "./query.ts";
 
 /** The rows of an aggregation from `position` on. */
 interface RowCursor extends Cursor {
-  /** Identifies the index, whose prefixes decide who may read the rows. */
-  readonly index: Pick<IndexDefinition, "name" | "revision">;
+  /** The prefixes of the index, which decide who may read the rows. */
+  readonly prefixes: readonly string[];
   readonly table: Table;
   readonly position: number;
   /** The number of rows in one reply. */
@@ -103,15 +103,14 @@ function remove(x: Execution): void {
   x.out.ok();
 }
 
-function findCursor(cursors: UserCursors, definition: IndexDefinition, id: number): RowCursor | undefined {
+/** The client's access to the named index was checked, so any index with the cursor's prefixes will do, as after FT.ALIASUPDATE. */
+function findCursor(cursors: UserCursors, { schema }: IndexDefinition, id: number): RowCursor | undefined {
   const cursor = cursors.find(id) as RowCursor | undefined;
-  return cursor?.index.name === definition.name && cursor.index.revision === definition.revision
-    ? cursor
-    : undefined;
+  return cursor?.prefixes.every((prefix) => schema.prefixes.includes(prefix)) ? cursor : undefined;
 }
 
 function notFound(id: number): SearchError {
   return new SearchError(
-    `Cursor not found, id: ${id}. Each ID can be read once, by the same user at the same member, within MAXIDLE: run FT.AGGREGATE again`,
+    `Cursor not found, id: ${id}. Each ID can be read once, by the same user at the same member, within MAXIDLE, and while its index has the same prefixes: run FT.AGGREGATE again`,
   );
 }
