@@ -67,3 +67,13 @@ test("a query that outlasts `silence` is not repeated while its node responds", 
   assert.equal(await reply, "late");
   assert.equal(queries(), 1);
 });
+
+test("the timeout of a query names a build as a possible cause", async () => {
+  await using server = (await holdingServer()).server;
+  await using client = new KvClient({ addresses: server.address, timeout: 60_000 });
+  await client.call("FT.SEARCH", "a", "word");
+  await assert.rejects(client.send(["FT.SEARCH", "a", "slow"], { timeout: 50 }), {
+    code: "TIMEOUT",
+    message: /whether its index is being built/,
+  });
+});
