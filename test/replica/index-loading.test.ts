@@ -201,3 +201,21 @@ test("a query does not delay log entries for a build that its pipeline starts", 
   void client.call("EVAL", "redis.call(unpack(ARGV))", "0", ...alter("b"));
   assert.match(await query(), /^-LOADING kvorum is building/);
 });
+
+for (const ids of [["n1"], ["n1", "n2", "n3"]])
+  test(`a lease outlasts the builds of ${ids.length} restarted members, and expires if it is not renewed then`, async () => {
+    await using scene = await Scene.start(...ids);
+    const { cluster } = scene;
+    const lease = (await cluster.nodes.get("n1")!.client().call("LEASE", "GRANT", "2000")).slice(1, -2);
+    await scene.write("LEASE", "SET", lease, "lock", "owner");
+    for (const id of ids) await scene.stop(id);
+    const members = await Promise.all(ids.map((id) => scene.startHeld(id)));
+    await cluster.leader();
+    await sleep(cluster.time, 5_000);
+    for (const { run } of members) await scene.release(run);
+    const client = members[0]!.run.client();
+    await sleep(cluster.time, 1_500);
+    assert.equal(await client.call("EXISTS", "lock"), ":1\r\n");
+    await sleep(cluster.time, 1_000);
+    assert.equal(await client.call("EXISTS", "lock"), ":0\r\n");
+  });

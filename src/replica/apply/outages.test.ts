@@ -23,7 +23,13 @@ test("a leader that was elected in engine version 1 logs the downtime once the v
     propose: (_kind: number, payload: Buffer) => offsets.push(decodeWallAhead(payload)),
   };
   const progress = { applied: { term: 2, index: 2 } };
-  const outages = new Outages({ engine, time, consensus, progress } as unknown as OutagesParts);
+  const outages = new Outages({
+    engine,
+    time,
+    consensus,
+    progress,
+    condition: {},
+  } as unknown as OutagesParts);
 
   outages.compensate(time.estimate());
   assert.equal(offsets.length, 0);

@@ -5,6 +5,7 @@ import { batchHeaderBytes, encodeEntry, writeBatchTime } from "../../engine/exec
 import { entryKinds } from "../../log/entry.ts";
 import type { Wal } from "../../log/wal/wal.ts";
 import type { EntryKind, Refusal } from "../../raft/types.ts";
+import type { Condition } from "../condition.ts";
 import type { Consensus } from "../consensus/consensus.ts";
 import type { ClusterTime } from "./cluster-time.ts";
 import { downtimeCommand, outageCommand } from "./extension.ts";
@@ -17,6 +18,7 @@ export interface OutagesParts {
   readonly consensus: Consensus;
   readonly progress: ApplyProgress;
   readonly log: Pick<Wal, "termOf">;
+  readonly condition: Pick<Condition, "isIndexing">;
 }
 
 /**
@@ -27,6 +29,8 @@ export interface OutagesParts {
  *     last contact ──── outage ──── elected, no-op applied ─► KVORUM EXTEND ─► time ─► clients' entries
  *
  * Only the outage is added, and not a full TTL as in etcd, so frequent elections cannot keep a lease alive.
+ *
+ * The outage continues while the leader builds its search indexes, because it would hand over to a member that serves clients.
  *
  * If cluster time stood still during the outage, because all members were down, the leader first adds the downtime to it.
  * TTLs then count the outage, while sessions keep their remaining time. A smaller difference corrects the offset to wall time.
@@ -41,6 +45,8 @@ export class Outages {
   #correctedTerm = 0;
   /** Whether the engine version had an offset to wall time then. If not, the entry is due once it has one. */
   #hadOffset = false;
+  /** The cluster time since which this leader has rejected clients without extending the leases; undefined if it serves. */
+  #indexingSinceMs: number | undefined;
   /** The entries that must follow the lease extension because downtime was added, in order. */
   #downtimeEntries: (readonly [kind: EntryKind, payload: Buffer])[] = [];
 
@@ -79,8 +85,35 @@ export class Outages {
    * leads. Returns a refusal if no entry that advances cluster time may be appended yet.
    */
   compensate(timeMs: number): Refusal | undefined {
-    if (!this.#parts.consensus.leads) return undefined;
-    return this.#extendLeases(timeMs) ?? this.#logDowntime() ?? this.#correctWallTime(timeMs);
+    if (!this.#parts.consensus.leads) {
+      this.#indexingSinceMs = undefined;
+      return undefined;
+    }
+    return (
+      this.#extendLeases(timeMs) ??
+      this.#logDowntime() ??
+      this.#correctWallTime(timeMs) ??
+      this.#extendWhileIndexing()
+    );
+  }
+
+  /** Adds the time of the build to the leases: periodically, before one would expire, and at its end. */
+  #extendWhileIndexing(): Refusal | undefined {
+    const { engine, time, consensus, condition } = this.#parts;
+    if (!condition.isIndexing && this.#indexingSinceMs === undefined) return undefined;
+    const timeMs = time.estimate();
+    const sinceMs = (this.#indexingSinceMs ??= timeMs);
+    const outageMs = timeMs - sinceMs;
+    const isDue = outageMs >= limits.renewalGraceMs || (outageMs > 0 && engine.leases.earliest <= timeMs);
+    if (condition.isIndexing && !isDue) return undefined;
+    // Proposing runs pending Raft output, which may call this method again.
+    this.#indexingSinceMs = condition.isIndexing ? timeMs : undefined;
+    if (!hasLeases(engine) || !engine.rules.leasesSurviveOutages) return undefined;
+    const command = outageCommand(timeMs, outageMs, limits.outageGraceMsMax);
+    const index = consensus.propose(entryKinds.commands, encodeEntry(engine.now, command));
+    if (typeof index !== "string") return undefined;
+    this.#indexingSinceMs = sinceMs;
+    return index;
   }
 
   /** Adds the downtime to cluster time, if there was any, and returns the time that replaces `timeMs`. */
