@@ -14,14 +14,13 @@ export interface Analysis {
   readonly values: readonly (Values | undefined)[];
   /** The words or tags of each indexed field, with repetitions. */
   readonly tokens: readonly Tokens[];
-  /** The sum of `wordWeightOf` for all words. */
-  readonly length: number;
 }
 
 /** The analysis of a document that exceeds a limit. */
-export const oversized: Analysis = { values: [], tokens: [], length: 0 };
+export const oversized: Analysis = { values: [], tokens: [] };
 
 interface Tokens extends Iterable<string> {
+  /** Their number, which for a long text is an estimate. */
   readonly length: number;
 }
 
@@ -58,20 +57,17 @@ export function analyze(schema: Schema, document: Document, meter: Meter, bytesM
     if (error instanceof OversizedError) return oversized;
     throw error;
   }
-  let length = 0;
   const tokens = schema.fields.map((field) => {
     const texts = (field.isIndexed && values[field.id]?.texts) || none;
-    if (texts.length === 0) return none;
-    const found = tokensOf(texts, field, schema);
-    if (field.type === "TEXT") length += found.length * wordWeightOf(field);
-    return found;
+    return texts.length === 0 ? none : tokensOf(texts, field, schema);
   });
-  return { values, tokens, length: Math.min(length, lengthMax) };
+  return { values, tokens };
 }
 
-/** Returns the words or tags of the values of a field. Those of long texts are not kept, but found again for each iteration. */
+/** Returns the words or tags of the values of a field. Those of long texts are found only as far as the caller iterates. */
 export function tokensOf(texts: readonly string[], field: Field, schema: Schema): Tokens {
-  if (texts.reduce((bytes, text) => bytes + text.length + 1, 0) <= limits.searchPieceBytes)
+  const bytes = texts.reduce((sum, text) => sum + text.length + 1, 0);
+  if (bytes <= limits.searchPieceBytes)
     return texts.length === 1
       ? split(texts[0]!, field, schema)
       : texts.flatMap((text) => split(text, field, schema));
@@ -80,7 +76,7 @@ export function tokensOf(texts: readonly string[], field: Field, schema: Schema)
       .values()
       .flatMap((text) => (field.type === "TAG" ? tagPiecesOf(text, field) : wordPiecesOf(text)))
       .flatMap((piece) => split(piece, field, schema));
-  return { length: iterate().reduce((count) => count + 1, 0), [Symbol.iterator]: iterate };
+  return { length: Math.ceil(bytes / bytesPerToken), [Symbol.iterator]: iterate };
 }
 
 function split(text: string, field: Field, { stopWords }: Schema): string[] {
@@ -103,6 +99,5 @@ export function sortTextOf({ isSortable, isUnnormalized }: Field, values: Values
 const bytesPerNumber = 32;
 /** The heap of one value of a JSON document while it is read. */
 const heapPerValue = 64;
-/** An index stores the length of a document in 32 bits. */
-const lengthMax = 2 ** 31 - 1;
+const bytesPerToken = 5;
 const none: readonly string[] = [];

@@ -1,5 +1,5 @@
 import { limits } from "../../base/limits.ts";
-import { type Analysis, oversized, sortTextOf } from "../../search/analysis.ts";
+import { type Analysis, oversized, sortTextOf, wordWeightOf } from "../../search/analysis.ts";
 import type { Values } from "../../search/document.ts";
 import { cellOf } from "../../search/evaluation/locations.ts";
 import { oversizedTerm, spaceOf, spaces } from "../../search/evaluation/reader.ts";
@@ -66,7 +66,8 @@ export class Content {
     const { documents } = this;
     if (known !== 0) this.#count(known, -1);
     const reused = known === 0 || this.#retire(known) ? 0 : known;
-    if (analysis !== undefined && !this.#collectTerms(analysis, bytesMax)) {
+    const length = analysis === undefined ? failed : this.#collectTerms(analysis, bytesMax);
+    if (length === undefined) {
       this.#discardTerms();
       analysis = oversized;
     }
@@ -79,7 +80,7 @@ export class Content {
     this.#replaceTerms(id, entryCount);
     this.#replaceValues(id, analysis);
     this.#replaceDeadlines(id, version.deadlines);
-    documents.write(id, version, analysis?.length ?? failed, list.entries, entryCount, sections);
+    documents.write(id, version, length ?? 0, list.entries, entryCount, sections);
     this.#count(id, 1);
     list.clear();
   }
@@ -141,26 +142,28 @@ export class Content {
     this.entryCount += sign * this.documents.entryCountOf(id);
   }
 
-  /** Adds the terms of a document to `list`. Stops and returns false if they take more than `bytesMax`. */
-  #collectTerms({ values, tokens }: Analysis, bytesMax: number): boolean {
+  /** Adds the terms of a document to `list`, and returns its weighted number of words. Returns undefined once they exceed `bytesMax`. */
+  #collectTerms({ values, tokens }: Analysis, bytesMax: number): number | undefined {
     const { terms } = this;
     const endBytes = this.usedBytes + bytesMax;
-    let count = 0;
+    let [count, length] = [0, 0];
     for (const field of this.#fields) {
       const { id } = field;
       if (field.indexesMissing && values[id] === undefined)
         list.add(terms.intern(spaces.missing, String(id)), id);
       const space = field.type === "TEXT" ? spaces.words : spaceOf(field);
       const isStemmed = field.type === "TEXT" && field.isStemmed;
+      const weight = field.type === "TEXT" ? wordWeightOf(field) : 0;
       for (const token of tokens[id] ?? []) {
         const term = terms.intern(space, token);
         list.add(term, id);
         const stem = isStemmed ? terms.stemOf(term, token) : term;
         if (stem !== term) list.add(stem, id);
-        if (++count % tokensPerCheck === 0 && this.usedBytes + list.peakBytes > endBytes) return false;
+        length += weight;
+        if (++count % tokensPerCheck === 0 && this.usedBytes + list.peakBytes > endBytes) return undefined;
       }
     }
-    return true;
+    return Math.min(length, lengthMax);
   }
 
   /** Empties `list`, and removes the terms that were created for it. */
@@ -256,6 +259,8 @@ function numbersIn(stored: Span | undefined): readonly number[] {
 }
 
 const stepsPerErasedEntry = 200;
+/** A document stores its length in 32 bits. */
+const lengthMax = 2 ** 31 - 1;
 const tokensPerCheck = 1_024;
 const afterAllTerms = 2 ** 30 - 1;
 const noNumbers: readonly number[] = [];

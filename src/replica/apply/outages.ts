@@ -102,7 +102,8 @@ export class Outages {
     const { engine, time, consensus, condition } = this.#parts;
     if (!condition.isIndexing && this.#indexingSinceMs === undefined) return undefined;
     const timeMs = time.estimate();
-    const sinceMs = (this.#indexingSinceMs ??= timeMs);
+    this.#indexingSinceMs ??= timeMs;
+    const sinceMs = this.#indexingSinceMs;
     const outageMs = timeMs - sinceMs;
     const isDue = outageMs >= limits.renewalGraceMs || (outageMs > 0 && engine.leases.earliest <= timeMs);
     if (condition.isIndexing && !isDue) return undefined;
