@@ -132,7 +132,8 @@ export class Writes {
     this.#reads.moveToBatch(origin);
     this.#queue.addWrite(logged, db, origin, wanted, isBlocking ? pagesPerWait : undefined);
     if (signature !== undefined) this.#queue.addWork(signature);
-    if (this.#engine.indexDefinitions.size > 0 && mayStartBuild(command, args)) this.#queue.addIndexChange();
+    if (this.#engine.indexDefinitions.size > 0 && mayStartBuild(command, args))
+      this.#queue.open.changesIndexes = true;
     return LATER;
   }
 
