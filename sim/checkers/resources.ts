@@ -127,6 +127,7 @@ export function boundsAtRest(nodes: number): Bounds {
       any,
     ),
     ...each("Reservations.reservedBytes Growth EvictionQueue.unmarkedBytes", any),
+    ...each("Evictor.ownDatabases Evictor.agreedDatabases", limits.databases),
     ...each("Evictor.creditBytes Slab.expectedBytes WriteMemory UsageReport", any),
     ...each("TransactionBudget.cachedBytes TransactionBudget.compiledBytes", any),
   };

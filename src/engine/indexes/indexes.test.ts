@@ -11,6 +11,7 @@ import { lowerLimits } from "../../../test/support/with-limits.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { SnapshotImage } from "../snapshot/image.ts";
 import { heapBytesOf } from "../state/indexes/definitions.ts";
+import { IndexMemory } from "./index-memory.ts";
 
 let c: EngineClient;
 
@@ -146,6 +147,17 @@ test("a large document enters many indexes in several slices, even if it is writ
   assert.deepEqual(documentCounts(), [1, 0, 0, 0]);
   for (let i = 0; i < 4 && indexes.buildUpTo(revision) !== "ready"; i++) c.run("HSET", "k", "views", i);
   assert.deepEqual([indexes.isBuilding, documentCounts()], [false, [1, 1, 1, 1]]);
+});
+
+test("without page numbers, a changed document waits for a build instead of being lost", (t) => {
+  create("i");
+  c.run("HSET", "key", "t", "old");
+  assert.equal(count("old"), "1");
+  const hasPages = t.mock.getter(IndexMemory.prototype, "hasPages", () => false);
+  c.run("HSET", "key", "t", "new");
+  assert.match(count("new"), /^-OOM/);
+  hasPages.mock.restore();
+  assert.deepEqual([count("old"), count("new")], ["0", "1"]);
 });
 
 test("documents that are replaced in a full store cannot grow an index without bound", () => {

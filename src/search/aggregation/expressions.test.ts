@@ -112,6 +112,7 @@ test("functions of times", async () => {
     "parsetime('29 february  24, 1:14:15pm +01:00', '%d %b %y, %I:%M:%S %p %z')": Number(time) - 3_600,
     "parsetime('2024-060', '%Y-%j')": 1_709_164_800,
     "parsetime('2024-13-01', '%F')": null,
+    "parsetime('1', '%Q')": /^ERR the time format `%Q` is not supported/,
   });
   await fc.assert(
     fc.property(fc.integer({ min: -30e9, max: 250e9 }), (seconds) => {

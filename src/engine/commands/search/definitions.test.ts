@@ -28,6 +28,10 @@ test("FT.ALTER indexes the new fields of existing keys, and keeps the aliases", 
   assert.equal(run("FT.ALIASADD both a; FT.SEARCH a x NOCONTENT"), '[1, "a:1"]');
   assert.equal(run("FT.ALTER both SCHEMA ADD n NUMERIC SORTABLE t AS tag TAG"), "OK");
   assert.equal(found("a", "@n:[1]"), '[1, "a:1"]');
+  assert.deepEqual(
+    c.engine.indexes.find("a")!.schema.fields.map(({ name }) => name),
+    ["t", "n", "tag"],
+  );
   assert.equal(run("FT.ALTER a SCHEMA ADD weight NUMERIC"), "OK");
   for (const client of [c, new EngineClient(loadedCopy(c.engine))]) {
     c = client;
