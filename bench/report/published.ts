@@ -169,6 +169,8 @@ export const selections: Readonly<Record<string, readonly Selection[]>> = {
   Search: [
     ["search", "nearest CPU", "Nearest 10 of 20,000 vectors of 768", "Redis' exact VSIM"],
     ["search", "selective query CPU", "Selective query, 1 million documents", "10,000"],
+    ["search", "long query 50 words", "Query for any of 50 frequent words", ""],
+    ["search", "long query 50 words: longest GET", "Longest GET during that query", ""],
     ["search", "HSET indexed CPU", "HSET of a document", "no index"],
     ["search", "HSET outside CPU", "HSET outside the prefix", "no index"],
     ["search", "build for a waiting query", "Build of 1 million documents for a waiting query", ""],

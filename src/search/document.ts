@@ -23,6 +23,8 @@ export interface Bytes {
   readonly bytes: Buffer;
   readonly from: number;
   readonly to: number;
+  /** A view of `bytes`, if the lender has one. */
+  readonly view?: DataView;
 }
 
 /** The values of one field in one document. */

@@ -1,3 +1,4 @@
+import { readText } from "../../protocol/text-bytes.ts";
 import type { Document } from "../../search/document.ts";
 import {
   type Batches,
@@ -16,6 +17,7 @@ import { type Documents, failed } from "./documents.ts";
 import { openDocument } from "./key-documents.ts";
 import type { OrderedEntries } from "./ordered-entries.ts";
 import type { Terms } from "./terms.ts";
+import { TextSpan } from "./text-span.ts";
 import { View, Views } from "./views.ts";
 
 /** Gives one query access to the content of an index, which must be up to date with the keyspace when it is created. */
@@ -126,7 +128,7 @@ export class ContentReader implements IndexReader {
 
   keyOf(id: number): string {
     const { bytes, from, to } = this.#documents.records.readName(id, name);
-    return bytes.toString("latin1", from, to);
+    return readText(bytes, from, to);
   }
 
   compareKeys(a: number, b: number): number {
@@ -136,10 +138,12 @@ export class ContentReader implements IndexReader {
   open(id: number): Document {
     const kept = this.#view?.kept.get(id);
     if (kept !== undefined) return kept;
-    const { bytes, from, to } = this.#documents.records.readName(id, name);
+    // A lookup would create a DataView for each page that it is given.
+    const { bytes, from, to } = opened.copyFrom(this.#documents.records.readName(id, name));
     return openDocument(this.#keyspace, this.#keyspace.locate(bytes, from, to), this.#view?.isExpired);
   }
 }
 
 const stored = new Span();
 const name = new Span();
+const opened = new TextSpan();

@@ -80,7 +80,7 @@ class StoredHash implements HashDocument {
 
   /** Returns false if the record is no hash. */
   open(keyspace: Keyspace, handle: number, isExpired: IsExpired | undefined): boolean {
-    this.#isExpired = mayHaveFieldTtls(keyspace.arena, handle) ? isExpired : undefined;
+    this.#isExpired = isExpired && mayHaveFieldTtls(keyspace.arena, handle) ? isExpired : undefined;
     return this.hash.elements.openRecord(keyspace, handle);
   }
 

@@ -1,3 +1,4 @@
+import { copyRange } from "../../base/words.ts";
 import { Span } from "../storage/trees/item.ts";
 
 /** A span with its own buffer, for the bytes of a string that has one character per byte. */
@@ -10,6 +11,13 @@ export class TextSpan extends Span {
     if (text.length > loopBytesMax) bytes.write(text, offset, "latin1");
     else for (let i = 0; i < text.length; i++) bytes[offset + i] = text.charCodeAt(i);
     this.to = length;
+    return this;
+  }
+
+  /** Replaces the content with a copy of another span. */
+  copyFrom({ bytes, view, from, to }: Span): this {
+    this.write("", to - from);
+    copyRange(bytes, view, from, to, this.bytes, this.view, 0);
     return this;
   }
 }

@@ -13,7 +13,7 @@ import { allOf, anyOf, FullScan, Refined } from "./operators.ts";
 import { RangeCondition } from "./ranges.ts";
 import { spaceOf, spaces } from "./reader.ts";
 import { type Formula, type TextWeights, unscored, weightsOf } from "./scores.ts";
-import { PatternCondition, type Scope, TermCondition } from "./terms.ts";
+import { PatternCondition, type Scope, TermCondition, TermListCondition } from "./terms.ts";
 
 /** Turns the parts of one query into conditions on an index. */
 export class Planner {
@@ -54,13 +54,13 @@ export class Planner {
           ? this.#stem(query.operand.fields, query.operand.word, query.weight)
           : weighted(this.conditionOf(query.operand), query.weight);
       case "word":
-        return this.#terms(this.#textScope(query.fields, "words"), [query.pattern]);
+        return this.#pattern(this.#textScope(query.fields, "words"), query.pattern);
       case "stem":
         return this.#stem(query.fields, query.word, 1);
       case "phrase":
         return this.#phrase(query.fields, query.words);
       case "tag":
-        return this.#terms(scopeOf(query.field, spaceOf(query.field), this.#formula), [query.pattern]);
+        return this.#pattern(scopeOf(query.field, spaceOf(query.field), this.#formula), query.pattern);
       case "missing":
         return new TermCondition(
           context,
@@ -89,34 +89,38 @@ export class Planner {
 
   /** Negated operands become one negated union, so that a list of exclusions takes linear time too. */
   #intersection(operands: readonly Query[]): Condition {
-    const required: Query[] = operands.filter(({ kind }) => kind !== "not");
-    const excluded = operands.flatMap((operand) => (operand.kind === "not" ? [operand.operand] : []));
-    if (excluded.length > 0) required.push({ kind: "not", operand: { kind: "or", operands: excluded } });
-    return allOf(
-      this.#context,
-      required.map((operand) => this.conditionOf(operand)),
-    );
+    const conditions: Condition[] = [];
+    const excluded: Query[] = [];
+    for (const operand of operands) {
+      if (operand.kind === "not") excluded.push(operand.operand);
+      else conditions.push(this.conditionOf(operand));
+    }
+    if (excluded.length > 0)
+      conditions.push(this.conditionOf({ kind: "not", operand: { kind: "or", operands: excluded } }));
+    return allOf(this.#context, conditions);
   }
 
   /** The exact tags of one field become one condition, so that testing a document does not take longer with their number. */
   #union(operands: readonly Query[]): Condition {
     const conditions: Condition[] = [];
-    const tags = new Map<TagField, Pattern[]>();
+    const tags = new Map<TagField, string[]>();
     for (const operand of operands) {
       if (operand.kind !== "tag" || operand.pattern.match !== "exact")
         conditions.push(this.conditionOf(operand));
-      else if (tags.has(operand.field)) tags.get(operand.field)!.push(operand.pattern);
-      else tags.set(operand.field, [operand.pattern]);
+      else if (tags.has(operand.field)) tags.get(operand.field)!.push(operand.pattern.text);
+      else tags.set(operand.field, [operand.pattern.text]);
     }
-    for (const [field, patterns] of tags)
-      conditions.push(this.#terms(scopeOf(field, spaceOf(field), this.#formula), patterns));
+    for (const [field, texts] of tags)
+      conditions.push(
+        new TermListCondition(this.#context, scopeOf(field, spaceOf(field), this.#formula), texts),
+      );
     return anyOf(this.#context, conditions);
   }
 
-  #terms(scope: Scope, patterns: readonly Pattern[]): Condition {
-    return patterns.length === 1 && patterns[0]!.match === "exact"
-      ? new TermCondition(this.#context, scope, patterns[0]!.text)
-      : new PatternCondition(this.#context, scope, patterns);
+  #pattern(scope: Scope, pattern: Pattern): Condition {
+    return pattern.match === "exact"
+      ? new TermCondition(this.#context, scope, pattern.text)
+      : new PatternCondition(this.#context, scope, pattern);
   }
 
   /** As in Redis, the weight of a single word does not apply to the terms of its stem. */

@@ -40,8 +40,7 @@ export class FirstItems<Item> {
       return undefined;
     }
     if (items.length === 0) return item;
-    if (!this.#isHeap) for (let at = items.length >>> 1; at-- > 0;) this.#sink(items[at]!, at);
-    this.#isHeap = true;
+    if (!this.#isHeap) this.#makeHeap();
     const last = items[0]!;
     if (this.#compare(item, last) > 0) return item;
     this.#sink(item, 0);
@@ -51,6 +50,14 @@ export class FirstItems<Item> {
   /** Returns the kept items in order. No item may be added afterwards. */
   sorted(context: Context): Steps<Item[]> {
     return sortInSlices(context, this.#items, this.#compare);
+  }
+
+  #makeHeap(): void {
+    const items = this.#items;
+    this.#isHeap = true;
+    // Matches often arrive in order. A reversed order is a heap, and is sorted again in linear time.
+    if (items.length <= sortedAtOnceMax) items.sort(this.#compare).reverse();
+    else for (let at = items.length >>> 1; at-- > 0;) this.#sink(items[at]!, at);
   }
 
   /** Puts an item at a position of the heap, or below it. */

@@ -46,42 +46,69 @@ export class TermCondition implements Condition {
   }
 }
 
+/** Matches the documents that have one of several terms. The score is the sum for those terms. */
+export class TermListCondition implements Condition {
+  readonly #context: Context;
+  readonly #scope: Scope;
+  /** How often the query lists each term. */
+  readonly #terms = new Map<number, number>();
+  readonly #candidates: number = 0;
+
+  constructor(context: Context, scope: Scope, texts: readonly string[]) {
+    const { index, meter } = context;
+    this.#context = context;
+    this.#scope = scope;
+    for (const text of texts) {
+      meter.spend(stepsPerTerm + text.length);
+      const term = index.findTerm(scope.space, text);
+      if (term !== 0) this.#terms.set(term, (this.#terms.get(term) ?? 0) + 1);
+    }
+    for (const term of this.#terms.keys()) this.#candidates += index.countWith(term);
+  }
+
+  estimate(): Steps<number> {
+    return known(this.#candidates);
+  }
+
+  forEachCandidate(visit: Visit): Steps {
+    return forEachWithAny(this.#context, this.#terms.keys(), visit);
+  }
+
+  score(id: number): number {
+    const scores: number[] = [];
+    forEachShared(this.#context, id, this.#terms, (term, repeats) => {
+      const score = scoreOfAny(this.#context, id, term, this.#scope);
+      if (score !== noMatch) scores.push(score * repeats);
+    });
+    if (scores.length < 2) return scores[0] ?? noMatch;
+    // A floating-point sum depends on its order, and that of the terms differs between members.
+    return scores.sort((a, b) => a - b).reduce((sum, score) => sum + score);
+  }
+}
+
 /**
- * Matches the documents that have a term which one pattern selects, or one of several exact terms. It tests a document by the document's own
- * terms, so the dictionary is searched only if this condition has to list the candidates.
+ * Matches the documents that have a term which a pattern selects. As in Redis, only the first such term scores. It can test
+ * a document by the document's own terms, so the dictionary is searched only where that is less work.
  */
 export class PatternCondition implements Condition {
   readonly #context: Context;
   readonly #scope: Scope;
-  /** How often the query lists each exact term. */
-  readonly #exact = new Map<number, number>();
-  readonly #inexact: Inexact | undefined;
-  /** The number of terms that listing the candidates visits. */
-  #searchedTerms = 0;
-  /** All selected terms, once the dictionary was searched. */
-  #terms: Set<number> | undefined;
-  /** The sum of the documents of the selected terms that are known. */
+  readonly #prefix: string;
+  readonly #matcher: (text: string) => boolean;
+  /** The number of terms that a search of the dictionary visits. */
+  readonly #searchedTerms: number;
+  /** The texts of all selected terms, once the dictionary was searched. */
+  #terms: Map<number, string> | undefined;
+  /** The sum of the documents of those terms. */
   #candidates = 0;
 
-  constructor(context: Context, scope: Scope, patterns: readonly Pattern[]) {
-    const { index, meter } = context;
+  constructor(context: Context, scope: Scope, pattern: Pattern) {
+    context.meter.spend(stepsPerTerm + pattern.text.length);
     this.#context = context;
     this.#scope = scope;
-    for (const pattern of patterns) {
-      const { match, text } = pattern;
-      meter.spend(stepsPerTerm + text.length);
-      if (match === "exact") {
-        const term = index.findTerm(scope.space, text);
-        this.#exact.set(term, (this.#exact.get(term) ?? 0) + 1);
-        continue;
-      }
-      const prefix = match === "prefix" ? text : "";
-      this.#inexact = { prefix, matches: matcherOf(pattern) };
-      this.#searchedTerms += index.countTerms(scope.space, prefix);
-    }
-    this.#exact.delete(0);
-    for (const term of this.#exact.keys()) this.#candidates += index.countWith(term);
-    if (this.#inexact === undefined) this.#terms = new Set(this.#exact.keys());
+    this.#prefix = pattern.match === "prefix" ? pattern.text : "";
+    this.#matcher = matcherOf(pattern);
+    this.#searchedTerms = context.index.countTerms(scope.space, this.#prefix);
   }
 
   *estimate(limit: number): Steps<number> {
@@ -91,7 +118,7 @@ export class PatternCondition implements Condition {
   }
 
   *forEachCandidate(visit: Visit): Steps {
-    yield* forEachWithAny(this.#context, yield* this.#findTerms(), visit);
+    yield* forEachWithAny(this.#context, (yield* this.#findTerms()).keys(), visit);
   }
 
   *prepare(tests: number): Steps {
@@ -100,54 +127,62 @@ export class PatternCondition implements Condition {
 
   score(id: number): number {
     const context = this.#context;
-    const { index, meter } = context;
     const scope = this.#scope;
-    const found: [term: number, score: number][] = [];
-    const add = (term: number): void => {
-      const score = scoreOf(context, id, term, scope, scope.formula.rarityOf(index.countWith(term)));
-      meter.spend(stepsPerScore);
-      if (score !== noMatch) found.push([term, score * (this.#exact.get(term) ?? 1)]);
+    let first: string | undefined;
+    let firstScore = noMatch;
+    const offer = (term: number, text: string): void => {
+      if (first !== undefined && (scope.formula === unscored || first < text)) return;
+      const score = scoreOfAny(context, id, term, scope);
+      if (score === noMatch) return;
+      first = text;
+      firstScore = score;
     };
-    const terms = this.#terms;
-    const ownTerms = index.countTermsOf(id);
-    meter.spend(Math.min(terms?.size ?? ownTerms, ownTerms) * stepsPerTest);
-    if (terms !== undefined && terms.size < ownTerms) terms.forEach(add);
-    else index.forEachTermOf(id, (term) => (terms?.has(term) ?? this.#selects(term)) && add(term));
-    if (found.length < 2 || scope.formula === unscored) return found[0]?.[1] ?? noMatch;
-    // A floating-point sum depends on its order, and that of the terms differs between members.
-    if (this.#inexact === undefined)
-      return found.sort((a, b) => a[1] - b[1]).reduce((sum, [, score]) => sum + score, 0);
-    const texts = found.map(([term]) => index.textOf(term, scope.space)!);
-    // As in Redis, a pattern scores only its first term.
-    return found[texts.reduce((first, text, at) => (text < texts[first]! ? at : first), 0)]![1];
-  }
-
-  #selects(term: number): boolean {
-    const text = this.#context.index.textOf(term, this.#scope.space);
-    return text !== undefined && this.#matches(text);
+    if (this.#terms !== undefined) forEachShared(context, id, this.#terms, offer);
+    else
+      context.index.forEachTermOf(id, (term) => {
+        context.meter.spend(stepsPerTest);
+        const text = context.index.textOf(term, scope.space);
+        if (text !== undefined && this.#matches(text)) offer(term, text);
+      });
+    return firstScore;
   }
 
   #matches(text: string): boolean {
     this.#context.meter.spend(stepsPerTerm + stepsPerMatchedByte * text.length);
-    return this.#inexact!.matches(text);
+    return this.#matcher(text);
   }
 
-  *#findTerms(): Steps<Set<number>> {
+  *#findTerms(): Steps<Map<number, string>> {
     if (this.#terms !== undefined) return this.#terms;
-    const context = this.#context;
-    const { index } = context;
-    const terms = new Set<number>();
+    const { index, hold, isDue } = this.#context;
+    const terms = new Map<number, string>();
     const add = (term: number, text: string): void => {
-      if (!this.#matches(text) || terms.has(term)) return;
-      terms.add(term);
+      if (!this.#matches(text)) return;
+      terms.set(term, text);
       this.#candidates += index.countWith(term);
-      context.hold(setEntryBytes);
+      hold(termBytes + text.length);
     };
-    for (const _ of index.forEachTerm(this.#scope.space, this.#inexact!.prefix, add))
-      if (context.isDue()) yield;
+    for (const _ of index.forEachTerm(this.#scope.space, this.#prefix, add)) if (isDue()) yield;
     this.#terms = terms;
     return terms;
   }
+}
+
+/** Visits those of `terms` that a document has, and possibly the others. It goes through the shorter of the two lists. */
+function forEachShared<Value>(
+  { index, meter }: Context,
+  id: number,
+  terms: ReadonlyMap<number, Value>,
+  visit: (term: number, value: Value) => void,
+): void {
+  const ownTerms = index.countTermsOf(id);
+  meter.spend(Math.min(terms.size, ownTerms) * stepsPerTest);
+  if (terms.size < ownTerms) for (const [term, value] of terms) visit(term, value);
+  else
+    index.forEachTermOf(id, (term) => {
+      const value = terms.get(term);
+      if (value !== undefined) visit(term, value);
+    });
 }
 
 function* forEachWithAny(context: Context, terms: Iterable<number>, visit: Visit): Steps {
@@ -159,9 +194,10 @@ function* forEachWithAny(context: Context, terms: Iterable<number>, visit: Visit
   }
 }
 
-interface Inexact {
-  readonly prefix: string;
-  readonly matches: (text: string) => boolean;
+/** Like `scoreOf`, for a term whose rarity is not known yet. */
+function scoreOfAny(context: Context, id: number, term: number, scope: Scope): number {
+  context.meter.spend(stepsPerScore);
+  return scoreOf(context, id, term, scope, scope.formula.rarityOf(context.index.countWith(term)));
 }
 
 /** The score of a term in a document, or `noMatch`. */
@@ -179,4 +215,5 @@ const termsPerCandidate = 4;
 const stepsPerMatchedByte = 4;
 const stepsPerScore = 150;
 const stepsPerListedId = 15;
-const setEntryBytes = 40;
+/** The heap of a selected term, apart from its text. */
+const termBytes = 60;

@@ -75,10 +75,9 @@ class HitWriter {
   readonly #meter: Meter;
   /** The attributes of RETURN, or else the distances, which precede the whole document. */
   readonly #listed: readonly Returned[];
-  /** The attributes of a whole JSON document. */
-  readonly #ofJson: readonly Returned[];
+  #ofJson: readonly Returned[] | undefined;
   readonly #hasContent: boolean;
-  readonly #attributes: AttributeReader;
+  #attributes: AttributeReader | undefined;
   #bytes = 0;
 
   constructor(out: ReplyWriter, request: Request, open: (id: number) => Document, meter: Meter) {
@@ -86,11 +85,8 @@ class HitWriter {
     this.#request = request;
     this.#open = open;
     this.#meter = meter;
-    this.#attributes = new AttributeReader(meter);
-    const { returned, distances, sort } = request;
+    const { returned, distances } = request;
     this.#listed = arranged(returned ?? distances.map((source) => ({ name: source.name!, source })));
-    const sorted = sort !== undefined && "path" in sort.by ? [{ name: sort.by.name, source: sort.by }] : [];
-    this.#ofJson = arranged([...this.#listed, ...sorted.filter(({ name }) => name !== "$"), wholeJson]);
     this.#hasContent = returned?.length !== 0;
     this.partsAfterKey = Number(request.withScores) + Number(request.withSortKeys) + Number(this.#hasContent);
   }
@@ -151,12 +147,13 @@ class HitWriter {
     let document = this.#request.returned === undefined ? this.#open(id) : undefined;
     const whole = document;
     let count = 0;
-    for (const { name, source } of whole?.keyType === "JSON" ? this.#ofJson : this.#listed) {
+    for (const { name, source } of whole?.keyType === "JSON" ? this.#attributesOfJson() : this.#listed) {
       this.#meter.spend(stepsPerString);
       let value: Bytes | string | null | undefined;
       if ("vector" in source) value = this.#distanceText(distances.get(source));
       else {
         document ??= this.#open(id);
+        this.#attributes ??= new AttributeReader(this.#meter);
         const found = this.#attributes.read(document, source);
         value =
           typeof found === "number" ? formatDouble(found) : typeof found === "bigint" ? String(found) : found;
@@ -169,6 +166,18 @@ class HitWriter {
       count++;
     }
     return whole?.keyType === "HASH" ? count + this.#writeHash(whole) : count;
+  }
+
+  /** Returns the attributes of a whole JSON document. */
+  #attributesOfJson(): readonly Returned[] {
+    const by = this.#request.sort?.by;
+    const isSorted = by !== undefined && "path" in by && by.name !== "$";
+    this.#ofJson ??= arranged([
+      ...this.#listed,
+      ...(isSorted ? [{ name: by.name, source: by }] : []),
+      wholeJson,
+    ]);
+    return this.#ofJson;
   }
 
   #distanceText(distance: number | undefined): string | undefined {
@@ -193,7 +202,7 @@ class HitWriter {
     const isString = typeof value === "string";
     this.#count(stringBytes + (isString ? value.length : value.to - value.from));
     if (isString) this.#out.bulkText(value);
-    else this.#out.bulk(value.bytes, value.from, value.to);
+    else this.#out.bulk(value.bytes, value.from, value.to, value.view);
   }
 
   #count(bytes: number): void {
@@ -204,7 +213,8 @@ class HitWriter {
 }
 
 /** Moves the distances to the front, as Redis does, and keeps only the first attribute of each name. */
-function arranged(attributes: readonly Returned[]): Returned[] {
+function arranged(attributes: readonly Returned[]): readonly Returned[] {
+  if (attributes.length < 2) return attributes;
   const byName = new Map<string, Returned>();
   for (const attribute of attributes) if (!byName.has(attribute.name)) byName.set(attribute.name, attribute);
   return [...byName.values()].sort((a, b) => Number("vector" in b.source) - Number("vector" in a.source));

@@ -76,10 +76,13 @@ export function jsonHandler(run: (x: Execution, w: Workspace) => void): Handler 
 }
 
 /** Returns a meter with the limits of the running command. The caller adds its steps to `x.work`. */
-export function meterOf(x: Execution): Meter {
+export function meterOf(
+  x: Execution,
+  steps: number = (x.maySlice ? workMaxOf(x) : Math.min(workMaxOf(x), x.workLeft)) - x.work,
+): Meter {
   const current = x.state.limits;
   return new Meter({
-    steps: (x.maySlice ? workMaxOf(x) : Math.min(workMaxOf(x), x.workLeft)) - x.work,
+    steps,
     matches: current.jsonMatchesMax,
     documentBytes: current.documentBytesMax,
     outputBytes: Math.min(

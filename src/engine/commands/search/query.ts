@@ -1,7 +1,7 @@
 import { KvorumError } from "../../../base/errors.ts";
 import { limits } from "../../../base/limits.ts";
 import { noteAllocation } from "../../../base/memory/allocations.ts";
-import { Meter } from "../../../base/meter.ts";
+import type { Meter } from "../../../base/meter.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { SearchError } from "../../../search/errors.ts";
 import type { Context, Pace, Steps } from "../../../search/evaluation/context.ts";
@@ -148,7 +148,7 @@ function checkComplete(reader: ContentReader): void {
 }
 
 function contextOf(x: Execution, index: ContentReader, sliceSteps: number): Context {
-  const name = x.command.name.toUpperCase();
+  const { name } = x.command;
   const { meter, isDue } = paceOf(x, sliceSteps);
   const bytesMax = heapBytesMaxOf(x);
   let [heldBytes, peakBytes] = [0, 0];
@@ -165,7 +165,7 @@ function contextOf(x: Execution, index: ContentReader, sliceSteps: number): Cont
       if (heldBytes > bytesMax)
         throw new KvorumError(
           "TOO_LARGE",
-          `${name} needs too much memory: use a lower LIMIT or a narrower query`,
+          `${name.toUpperCase()} needs too much memory: use a lower LIMIT or a narrower query`,
         );
     },
   };
@@ -173,7 +173,7 @@ function contextOf(x: Execution, index: ContentReader, sliceSteps: number): Cont
 
 /** Returns the meter of a read that runs in slices, and the test for the end of each. */
 export function paceOf(x: Execution, sliceSteps: number): Pace {
-  const meter = new Meter({ ...meterOf(x).limits, steps: workMaxOf(x, true) });
+  const meter = meterOf(x, workMaxOf(x, true));
   let dueSteps = sliceSteps;
   return {
     meter,
