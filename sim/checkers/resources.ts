@@ -127,7 +127,7 @@ export function boundsAtRest(nodes: number): Bounds {
       any,
     ),
     ...each("Reservations.reservedBytes Growth EvictionQueue.unmarkedBytes", any),
-    ...each("Evictor.ownDatabases Evictor.agreedDatabases", limits.databases),
+    ...each("Evictor.ownDatabases Evictor.agreedDatabases", limits.databasesMax),
     ...each("Evictor.creditBytes Slab.expectedBytes WriteMemory UsageReport", any),
     ...each("TransactionBudget.cachedBytes TransactionBudget.compiledBytes", any),
   };
