@@ -136,7 +136,7 @@ test("invalid definitions are rejected", () => {
     ["ON HASH", "No schema found"],
     ["SCHEMA", "Fields arguments are missing"],
     ["SCHEMA f", "Field `f` does not have a type"],
-    ["SCHEMA f\r\n STRING", "Invalid field type for field `f  `: use TEXT, TAG, NUMERIC, GEO or VECTOR"],
+    ["SCHEMA f\r\n STRING", "Invalid field type for field `f  `"],
     ["SCHEMA f TAG g AS f TEXT", "Duplicate field in schema - f"],
     ["QUICK SCHEMA f TAG", "Unknown argument `QUICK`"],
     ["ON SET SCHEMA f TAG", "Bad arguments for ON: expected HASH or JSON"],

@@ -127,10 +127,7 @@ function parseField(
   if (args.isDone) throw new SearchError(`Field \`${shown(name)}\` does not have a type`);
   if (args.accept("GEOSHAPE")) throw unsupported("GEOSHAPE", "use GEO for points");
   const type = fieldTypes.find((keyword) => args.accept(keyword));
-  if (type === undefined)
-    throw new SearchError(
-      `Invalid field type for field \`${shown(name)}\`: use TEXT, TAG, NUMERIC, GEO or VECTOR`,
-    );
+  if (type === undefined) throw new SearchError(`Invalid field type for field \`${shown(name)}\``);
   const vector = type === "VECTOR" ? parseVectorOptions(args, vectorTypes) : undefined;
   const common = {
     id,
