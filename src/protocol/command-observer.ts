@@ -15,7 +15,7 @@ export interface Requirement {
 
 /** The part of a result that a client has not read yet. */
 export interface Cursor {
-  /** Its estimated memory. */
+  /** The estimated memory of the rows. */
   readonly bytes: number;
   /** The time after which it is deleted. */
   readonly idleMs: number;

@@ -20,7 +20,7 @@ export interface Analysis {
 export const oversized: Analysis = { values: [], tokens: [] };
 
 interface Tokens extends Iterable<string> {
-  /** Their number, which for a long text is an estimate. */
+  /** The number of tokens, which for a long text is an estimate. */
   readonly length: number;
 }
 

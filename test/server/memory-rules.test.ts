@@ -271,7 +271,7 @@ for (const [excess, leads, atTick, atWrite, afterGrowth] of [
     settle(afterGrowth);
   });
 
-test("the estimates for pending writes start anew once those are applied", async () => {
+test("the estimates for pending writes start again once those are applied", async () => {
   const { server, replica } = await start(-1e6);
   const { reservations } = server.memory.total;
   let onApplied = (_areApplied: boolean): void => {};

@@ -19,7 +19,7 @@ export class IndexTransfer {
   readonly #mode: "copy" | "compare";
   /** The indexes that both ends had after an earlier transfer. Only these are dropped or replaced. */
   readonly #copied = new Map<string, Definition>();
-  /** Likewise, the index of each alias. */
+  /** The index of each alias that both ends had after an earlier transfer. */
   #copiedAliases = new Map<string, string>();
   /** The names in the latest listing of the source, or undefined if it has no search. */
   #listed: ReadonlySet<string> | undefined = new Set();

@@ -85,6 +85,6 @@ export interface Table {
   readonly total: number;
   readonly columns: readonly Column[];
   readonly rows: readonly Row[];
-  /** Its estimated memory. */
+  /** The estimated memory of the rows. */
   readonly bytes: number;
 }
