@@ -13,6 +13,7 @@ import { durableMixRows } from "./durable-mix.ts";
 import { encrypted } from "./encrypted.ts";
 import { etcdApi } from "./etcd-api.ts";
 import { etcdWatch } from "./etcd-watch.ts";
+import { rdbExport } from "./export.ts";
 import { failoverCut } from "./failover-cut.ts";
 import { failoverKill } from "./failover-kill.ts";
 import { history } from "./history.ts";
@@ -69,6 +70,7 @@ export const rows: readonly Row[] = [
   sharedCache,
   durable,
   recovery,
+  rdbExport,
   pause,
   pauseCollections,
   neighbours,
