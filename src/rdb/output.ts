@@ -1,13 +1,15 @@
 import { parseInt64 } from "../base/int64.ts";
 import { limits } from "../base/limits.ts";
 import { allocateBuffer } from "../base/memory/allocations.ts";
-import { copyRange, viewOf } from "../base/words.ts";
+import { viewOf } from "../base/words.ts";
 import { packLzf } from "./lzf.ts";
 
 /** Writes RDB primitives (the counterpart of RdbInput) to a growing buffer. */
 export class Output {
   bytes: Buffer = allocateBuffer(startBytes);
   end = 0;
+  /** Whether a long string is compressed only if a sample of it shrinks. The output may then differ from that of Redis. */
+  samplesStrings = false;
   #view: DataView = viewOf(this.bytes);
   /** Offset of the length placeholder written by `openLength`, or -1 if there is none. */
   #openAt = -1;
@@ -28,7 +30,10 @@ export class Output {
 
   raw(bytes: Buffer, from: number, to: number): void {
     this.reserve(to - from);
-    copyRange(bytes, viewOf(bytes), from, to, this.bytes, this.#view, this.end);
+    const own = this.bytes;
+    // `copyRange` would need a view of the source, and an export reads each key from another page.
+    if (to - from > loopBytesMax) bytes.copy(own, this.end, from, to);
+    else for (let i = from, at = this.end; i < to; i++) own[at++] = bytes[i]!;
     this.end += to - from;
   }
 
@@ -130,18 +135,23 @@ export class Output {
     this.reserve(1 + 2 * lengthBytesMax + size);
     // The lengths precede the compressed data but are only known afterward, so leave space for them.
     const start = this.end + 1 + 2 * lengthBytesMax;
+    if (this.samplesStrings && size > 2 * sampleBytes) {
+      const middle = from + (size >>> 1);
+      if (packLzf(bytes, middle, middle + sampleBytes, this.bytes, start, sampleBytes) === 0) return false;
+    }
     const packedBytes = packLzf(bytes, from, to, this.bytes, start, size - savedBytesMin);
     if (packedBytes === 0) return false;
     this.bytes[this.end++] = 0xc3;
     this.length(packedBytes);
     this.length(size);
-    this.bytes.copyWithin(this.end, start, start + packedBytes);
-    this.end += packedBytes;
+    this.raw(this.bytes, start, start + packedBytes);
     return true;
   }
 }
 
 const noBytes: Buffer = Buffer.alloc(0);
+/** Up to this length, a loop copies bytes faster than a native call. */
+const loopBytesMax = 40;
 const startBytes = 256;
 /**
  * Maximum initial size of the buffer that `take` allocates for further output (1 MiB). Up to this limit, it
@@ -156,3 +166,4 @@ const lengthBytesMax = 9;
 const numberBytesMax = 11;
 const packedBytesMin = 21;
 const savedBytesMin = 4;
+const sampleBytes = 2_048;

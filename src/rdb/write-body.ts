@@ -15,6 +15,7 @@ export class RdbBodyWriter {
 
   constructor(version: RdbVersion) {
     const { out } = this;
+    out.samplesStrings = true;
     this.#value = new ValueWriter(out, version, (type) => {
       this.types.add(type);
       out.byte(type);

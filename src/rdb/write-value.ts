@@ -162,6 +162,8 @@ export class ValueWriter implements ValueSink {
   #unpack(): void {
     this.#isSmall = false;
     this.#beginLarge();
+    // Before RDB version 10, only sets of integers are buffered.
+    if (this.#version < 10 && this.#count === 1) return;
     const entries = this.#small.entries();
     const text = new Text();
     text.roundsLargeIntegers = this.roundsLargeIntegers;

@@ -22,8 +22,8 @@ interface Cursor extends RecordSaver {
   from: number;
 }
 
-/** Few, because each record may take a millisecond to compress. */
-const recordsPerWalk = 4;
+/** The number of records whose headers are read in one batch. */
+const recordsPerWalk = 16;
 const noBytes: Buffer = Buffer.alloc(0);
 const tooSlow =
   "the data changed faster than the client read the RDB file: try again with fewer writes, or use kvorum backup";
@@ -90,11 +90,8 @@ export class RdbExport {
     const cursor = this.#cursors.find(({ from }) => Number.isFinite(from));
     if (cursor === undefined) return queue.take();
     for (let left = limits.imageRecordsPerStep; left > 0 && !queue.hasChunks; left -= recordsPerWalk) {
-      const next = cursor.keyspace.walk(cursor.from, recordsPerWalk, (handle) => {
-        if (modifiedOf(cursor.keyspace.arena, handle) <= this.#revision) this.#add(cursor, handle, false);
-      });
-      cursor.from = next < 0 ? Number.POSITIVE_INFINITY : next;
-      if (next < 0) queue.flush();
+      cursor.from = this.#walk(cursor);
+      if (!Number.isFinite(cursor.from)) queue.flush();
     }
     return queue.take() ?? noBytes;
   }
@@ -108,6 +105,22 @@ export class RdbExport {
       keyspace.nodes.endRead(hold);
       this.#state.databases.retireUnused(keyspace);
     }
+  }
+
+  /** Adds a batch of records, or fewer if they complete a chunk. Returns the next hash, or Infinity at the end. */
+  #walk(cursor: Cursor): number {
+    const { keyspace } = cursor;
+    const batch: number[] = [];
+    const next = keyspace.walk(cursor.from, recordsPerWalk, (handle) => batch.push(handle));
+    // Read all record headers first: they are far apart in memory, and the CPU can fetch them in parallel.
+    const old = batch.filter((handle) => modifiedOf(keyspace.arena, handle) <= this.#revision);
+    for (let i = 0; i < old.length; i++) {
+      // The cursor is a hash, so records with the same hash are added together.
+      if (i > 0 && this.#queue.hasChunks && keyspace.hashOf(old[i]!) !== keyspace.hashOf(old[i - 1]!))
+        return keyspace.hashOf(old[i]!);
+      this.#add(cursor, old[i]!, false);
+    }
+    return next < 0 ? Number.POSITIVE_INFINITY : next;
   }
 
   #nextIndex(): Buffer {
