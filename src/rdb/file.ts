@@ -1,4 +1,5 @@
 import { KvorumError } from "../base/errors.ts";
+import type { RdbInput, Steps } from "./input.ts";
 import type { ValueSink } from "./value.ts";
 
 /**
@@ -96,4 +97,9 @@ export interface FileSink extends ValueSink {
   library(bytes: Buffer, from: number, to: number): void;
   /** Reports non-key data that kvorum does not import, such as "data of the module search". */
   skipped(what: string): void;
+}
+
+/** Receives the contents of an RDB file like a `FileSink`, but consumes each value from the input itself. */
+export interface EncodedSink extends Omit<FileSink, keyof ValueSink> {
+  readValue(input: RdbInput, type: number): Steps<unknown>;
 }

@@ -3,6 +3,7 @@ import { Crc64 } from "./crc64.ts";
 import {
   codes,
   delimiterBytes,
+  type EncodedSink,
   type FileSink,
   isDelimiterPrefix,
   type KeyMetadata,
@@ -15,6 +16,7 @@ import { skipSlotImport } from "./skip-value.ts";
 import { noValueSink } from "./value.ts";
 import { redis8Version, valkeyVersion } from "./version.ts";
 
+type Sink = FileSink | EncodedSink;
 type KeyFilter = (bytes: Buffer, from: number, to: number) => boolean;
 
 /**
@@ -42,7 +44,7 @@ export class RdbReader {
    * The keys for which `omits` returns true do not reach the sink.
    */
   constructor(
-    sink: FileSink,
+    sink: Sink,
     stringBytesMax: number = Number.POSITIVE_INFINITY,
     isPreamble: boolean = false,
     omits: KeyFilter = () => false,
@@ -97,7 +99,7 @@ export class RdbReader {
     this.#summed = this.#input.at;
   }
 
-  *#read(sink: FileSink, omits: KeyFilter): Steps {
+  *#read(sink: Sink, omits: KeyFilter): Steps {
     const input = this.#input;
     const version = yield* readHead(input);
     const metadata: KeyMetadata = { db: 0, deadline: 0, idleSeconds: -1, frequency: -1 };
@@ -113,7 +115,8 @@ export class RdbReader {
       const { bytes, from, to } = input.first;
       const isOmitted = omits(bytes, from, to);
       if (!isOmitted) sink.key(metadata, bytes, from, to);
-      yield* readValue(input, type, isOmitted ? noValueSink : sink);
+      if (isOmitted) yield* readValue(input, type, noValueSink);
+      else yield* "readValue" in sink ? sink.readValue(input, type) : readValue(input, type, sink);
       metadata.deadline = 0;
       metadata.idleSeconds = -1;
       metadata.frequency = -1;
@@ -156,7 +159,7 @@ function* readHead(input: RdbInput): Steps<number> {
 }
 
 /** Reads the data that follows an opcode: metadata for the next key or for the file. */
-function* readCode(input: RdbInput, code: number, metadata: KeyMetadata, sink: FileSink): Steps {
+function* readCode(input: RdbInput, code: number, metadata: KeyMetadata, sink: Sink): Steps {
   const { first, second } = input;
   switch (code) {
     case codes.database:

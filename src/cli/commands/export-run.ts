@@ -2,8 +2,6 @@ import { KvorumError } from "../../base/errors.ts";
 import { refuseExisting, writeNewFile } from "../../log/new-file.ts";
 import { ClusterKeys } from "../../migrate/cluster-keys.ts";
 import type { ServerKind } from "../../migrate/files/export-sink.ts";
-import { FileCheck } from "../../migrate/files/file-sinks.ts";
-import { readRdb } from "../../migrate/files/read-rdb.ts";
 import { type Exported, writeRdb } from "../../migrate/files/write-rdb.ts";
 import { formatKeyCount } from "../../migrate/report.ts";
 import { systemDisk } from "../../platform/disk/disk-system.ts";
@@ -20,9 +18,7 @@ export interface ExportOptions {
   readonly asJson: boolean;
 }
 
-/**
- * Exports the keys of a cluster to an RDB file, verifies the file by reading it back, and prints a summary.
- */
+/** Exports the keys of a cluster to an RDB file, and prints a summary. */
 export async function runExport(
   file: string,
   { target, server, isForced, asJson }: ExportOptions,
@@ -48,9 +44,7 @@ export async function runExport(
           out,
         );
       },
-      check: async (partial) => {
-        await readRdb(partial, new FileCheck(), async () => interruption.check());
-      },
+      check: async () => interruption.check(),
     });
   } finally {
     bar.stop();

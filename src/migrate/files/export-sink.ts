@@ -1,16 +1,20 @@
 import { KvorumError } from "../../base/errors.ts";
-import type { BloomFilter } from "../../rdb/bloom/filter.ts";
-import { type FileSink, indexField, type KeyMetadata, omittedField } from "../../rdb/file.ts";
-import type { StreamSink, StreamState, ValueKind } from "../../rdb/value.ts";
+import { filterType } from "../../rdb/bloom/filter.ts";
+import { type EncodedSink, indexField, type KeyMetadata, omittedField } from "../../rdb/file.ts";
+import type { RdbInput, Steps } from "../../rdb/input.ts";
+import { readStream } from "../../rdb/read-stream.ts";
+import { readValue } from "../../rdb/read-value.ts";
+import { type StreamState, valueTypes } from "../../rdb/value.ts";
 import { redis7Version, valkeyVersion } from "../../rdb/version.ts";
 import { RdbWriter } from "../../rdb/write-file.ts";
 import type { ValueWriter } from "../../rdb/write-value.ts";
+import { allLayouts, copyModuleValue, copyValue, plainLayouts } from "./copy-value.ts";
 
 /** The server that will load an exported file. The two have different encodings for hash field TTLs. */
 export type ServerKind = "redis" | "valkey";
 
-/** Merges the RDB files of shards into one, in the encodings of the server that will load it. */
-export class ExportSink implements FileSink {
+/** Merges the RDB files of shards into one. It converts only the values that the server could not load as they are. */
+export class ExportSink implements EncodedSink {
   keys = 0;
   /** The databases that have keys. */
   readonly databases: Set<number> = new Set();
@@ -32,8 +36,6 @@ export class ExportSink implements FileSink {
   readonly #libraries: Buffer[] = [];
   #writer: RdbWriter | undefined;
   #value!: ValueWriter;
-  /** The name of the current key, if the file is for Valkey. */
-  #name: Buffer = Buffer.alloc(0);
 
   constructor(server: ServerKind, hasFieldTtls: boolean) {
     this.#server = server;
@@ -62,59 +64,19 @@ export class ExportSink implements FileSink {
   key({ db, deadline }: Readonly<KeyMetadata>, bytes: Buffer, from: number, to: number): void {
     this.keys++;
     this.databases.add(db);
-    if (this.#server === "valkey") this.#name = Buffer.from(bytes.subarray(from, to));
     this.#value = this.open().key(db, deadline, bytes, from, to);
   }
 
-  begin(kind: ValueKind, count: number, hasDeadlines: boolean): void {
-    if (hasDeadlines && !this.#hasFieldTtls)
+  readValue(input: RdbInput, type: number): Steps<unknown> {
+    if (type === valueTypes.module) return this.#copyModuleValue(input);
+    if (type === valueTypes.expiringHash && !this.#hasFieldTtls)
       throw new KvorumError("ERR", "a new hash field TTL needs a later RDB version: run the command again");
-    this.#value.begin(kind, count, hasDeadlines);
-  }
-
-  item(bytes: Buffer, from: number, to: number): void {
-    this.#value.item(bytes, from, to);
-  }
-
-  field(bytes: Buffer, from: number, to: number): void {
-    this.#value.field(bytes, from, to);
-  }
-
-  value(bytes: Buffer, from: number, to: number, deadline: number): void {
-    this.#value.value(bytes, from, to, deadline);
-  }
-
-  member(bytes: Buffer, from: number, to: number, score: number): void {
-    this.#value.member(bytes, from, to, score);
-  }
-
-  end(): void {
-    this.#value.end();
-  }
-
-  stream(): StreamSink {
-    const stream = this.#value.stream();
-    if (this.#server === "redis") return stream;
-    return { entry: (entry) => stream.entry(entry), end: (state) => stream.end(this.#forValkey(state)) };
-  }
-
-  document(text: Buffer, from: number, to: number): void {
-    this.hasDocuments = true;
-    this.#value.document(text, from, to);
-  }
-
-  filter(filter: BloomFilter): void {
-    if (this.#server === "valkey")
-      throw new KvorumError(
-        "ERR",
-        `${String(this.#name)} is a Bloom filter, which Valkey cannot load: delete it, or export for Redis`,
-      );
-    this.hasFilters = true;
-    this.#value.filter(filter);
-  }
-
-  unknown(what: string): void {
-    this.#value.unknown(what);
+    if (this.#server === "valkey" && type === valueTypes.expiringHash)
+      return readValue(input, type, this.#value);
+    if (this.#server === "valkey" && type === valueTypes.stream5) return this.#convertStream(input, type);
+    const layout = (this.#hasFieldTtls ? allLayouts : plainLayouts).get(type);
+    if (layout === undefined) return readValue(input, type, this.#value);
+    return copyValue(input, layout, this.#value.beginEncoded(type));
   }
 
   aux(name: string, value: string): void {
@@ -125,6 +87,27 @@ export class ExportSink implements FileSink {
   }
 
   skipped(): void {}
+
+  *#copyModuleValue(input: RdbInput): Steps {
+    // The key is still in `input.first`, but only until more input arrives.
+    const key = input.first.toString();
+    const name = yield* copyModuleValue(input, this.#value.beginEncoded(valueTypes.module));
+    if (name !== filterType) this.hasDocuments = true;
+    else if (this.#server === "redis") this.hasFilters = true;
+    else
+      throw new KvorumError(
+        "ERR",
+        `${key} is a Bloom filter, which Valkey cannot load: delete it, or export for Redis`,
+      );
+  }
+
+  #convertStream(input: RdbInput, type: number): Steps {
+    const stream = this.#value.stream();
+    return readStream(input, type, {
+      entry: (entry) => stream.entry(entry),
+      end: (state) => stream.end(this.#forValkey(state)),
+    });
+  }
 
   /**
    * Removes the idempotent IDs, and assigns the pending entries that XNACK has released to a consumer with an empty name.
