@@ -18,6 +18,7 @@ import { failoverCut } from "./failover-cut.ts";
 import { failoverKill } from "./failover-kill.ts";
 import { history } from "./history.ts";
 import { idle } from "./idle.ts";
+import { importRow } from "./import.ts";
 import { jobs } from "./jobs.ts";
 import { json } from "./json.ts";
 import { kubernetes } from "./kubernetes.ts";
@@ -70,6 +71,7 @@ export const rows: readonly Row[] = [
   sharedCache,
   durable,
   recovery,
+  importRow,
   rdbExport,
   pause,
   pauseCollections,
