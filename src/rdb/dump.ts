@@ -1,5 +1,4 @@
 import { KvorumError } from "../base/errors.ts";
-import { viewOf } from "../base/words.ts";
 import { filterId } from "./bloom/filter.ts";
 import { Crc64 } from "./crc64.ts";
 import { codes } from "./file.ts";
@@ -75,7 +74,7 @@ export function isRecentDump(bytes: Buffer, from: number, to: number): boolean {
 }
 
 function versionOfDump(bytes: Buffer, to: number): number {
-  return viewOf(bytes).getUint16(to - dumpFooterBytes, true);
+  return bytes[to - dumpFooterBytes]! | (bytes[to - dumpFooterBytes + 1]! << 8);
 }
 
 /** Whether the payload's footer has a supported RDB version and a correct checksum. */

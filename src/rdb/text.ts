@@ -17,6 +17,9 @@ export class Text {
    */
   roundsLargeIntegers = false;
   #own: Buffer = noBytes;
+  /** The block in which `setInteger` writes its digits, which end at `#digitsEnd`. */
+  #digits: Buffer = noBytes;
+  #digitsEnd = 0;
 
   set(bytes: Buffer, from: number, to: number): void {
     this.bytes = bytes;
@@ -34,8 +37,9 @@ export class Text {
 
   /** Sets the string to the decimal digits of a safe integer. */
   setInteger(value: number): void {
-    const bytes = this.#ownBuffer(digitsMax);
-    let at = digitsMax;
+    if (this.#digits === noBytes) this.#reserveDigits();
+    const bytes = this.#digits;
+    let at = this.#digitsEnd;
     let rest = Math.abs(value);
     do {
       const tenth = Math.floor(rest / 10);
@@ -43,7 +47,7 @@ export class Text {
       rest = tenth;
     } while (rest > 0);
     if (value < 0) bytes[--at] = 45;
-    this.set(bytes, at, digitsMax);
+    this.set(bytes, at, this.#digitsEnd);
   }
 
   /** Sets the string to the decimal digits of the little-endian 64-bit integer at offset `at`. */
@@ -77,6 +81,16 @@ export class Text {
     return this.bytes.toString("utf8", this.from, this.to);
   }
 
+  #reserveDigits(): void {
+    if (digitBlock.length - digitBlockUsed < digitsMax) {
+      digitBlock = allocateBuffer(256 * digitsMax);
+      digitBlockUsed = 0;
+    }
+    digitBlockUsed += digitsMax;
+    this.#digits = digitBlock;
+    this.#digitsEnd = digitBlockUsed;
+  }
+
   #ownBuffer(size: number): Buffer {
     if (this.#own.length < size) this.#own = allocateBuffer(Math.max(size, digitsMax));
     return this.#own;
@@ -88,3 +102,6 @@ const digitsMax = 20;
 /** A 64-bit integer is exact in a double if its upper 32 bits are in [-exactHigh, exactHigh). */
 const exactHigh: number = 2 ** 21;
 const noBytes: Buffer = Buffer.alloc(0);
+/** Instances share blocks for their digits, because a buffer for each takes longer than decoding a small value. */
+let digitBlock: Buffer = noBytes;
+let digitBlockUsed = 0;

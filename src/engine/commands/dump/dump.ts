@@ -256,7 +256,7 @@ function putChecked(x: Execution, old: number, deadline: number): void {
     }
     x.work += elements * stepsPerChange + bytes * stepsPerHashedByte;
     if (abortIfOutOfWork(x)) return;
-    restored.begins(x, deadline);
+    restored.begins(x, deadline, check);
     decodeDump(args.bytes, args.start[3]!, args.end[3]!, restored, undefined, roundsIntegers(x));
   }
   // Nothing was stored if the key's TTL, or that of all fields of a hash, has already passed.

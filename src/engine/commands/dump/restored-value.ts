@@ -180,6 +180,9 @@ class DocumentParser extends ValueCheck {
   }
 }
 
+/** The bytes that a small collection stores with each short element: its lengths and its score. */
+const elementHeadBytes = { list: 1, set: 1, hash: 2, zset: 9 } as const;
+
 /** Stores a validated value at the first key. */
 export class RestoredValue implements ValueSink {
   readonly #list = new List();
@@ -192,23 +195,22 @@ export class RestoredValue implements ValueSink {
   #kind: ValueKind = "string";
   /** The key's expiry time, or 0 for none. */
   #deadline = 0;
+  #size!: Pick<ValueCheck, "elements" | "bytes">;
 
   /** Prepares to store a value at the first key of the command `x`, with the expiry time `deadline`. */
-  begins(x: Execution, deadline: number): void {
+  begins(x: Execution, deadline: number, size: Pick<ValueCheck, "elements" | "bytes">): void {
     this.#x = x;
     this.#deadline = deadline;
+    this.#size = size;
   }
 
   begin(kind: ValueKind): void {
-    const x = this.#x;
     this.#kind = kind;
-    if (kind === "list") this.#list.elements.openNew(x, 1, this.#deadline);
-    else if (kind === "set") this.#set.elements.openNew(x, 1, this.#deadline);
-    else if (kind === "zset") this.#sorted.elements.openNew(x, 1, this.#deadline);
-    else if (kind === "hash") {
-      this.#hash.elements.openNew(x, 1, this.#deadline);
-      this.#hash.beginBatch();
-    }
+    if (kind === "string") return;
+    const { elements } = { list: this.#list, set: this.#set, zset: this.#sorted, hash: this.#hash }[kind];
+    elements.openNew(this.#x, 1, this.#deadline);
+    elements.expect(this.#size.bytes + this.#size.elements * elementHeadBytes[kind]);
+    if (kind === "hash") this.#hash.beginBatch();
   }
 
   item(bytes: Buffer, from: number, to: number): void {
