@@ -14,8 +14,19 @@ import { callShard, shardsOf } from "./cluster-shards.ts";
 import { pagesOf } from "./key-pages.ts";
 import { replyFieldsOf } from "./pages.ts";
 
+export type Commands = readonly (readonly RequestArgument[])[];
+
 /** Sends one command. Resolves with the reply, which may be an error. */
-export type SendCommand = (words: readonly RequestArgument[]) => Promise<Reply>;
+export interface SendCommand {
+  (words: readonly RequestArgument[]): Promise<Reply>;
+  /** Sends several commands without a promise for each. Callers use `askEach`. */
+  readonly pipeline?: (commands: Commands) => Promise<Reply[]>;
+}
+
+/** Sends independent commands, and resolves with their replies. */
+export function askEach(ask: SendCommand, commands: Commands): Promise<Reply[]> {
+  return ask.pipeline?.(commands) ?? Promise.all(commands.map((words) => ask(words)));
+}
 
 /** Sends one command to database `db`. Resolves with the reply, which may be an error. */
 export type Call = (db: number, words: readonly RequestArgument[]) => Promise<Reply>;

@@ -2,7 +2,7 @@ import { KvorumError } from "../base/errors.ts";
 import { systemClock } from "../platform/clock.ts";
 import type { Reply } from "../protocol/reply.ts";
 import { dumpFooterBytes } from "../rdb/dump.ts";
-import type { SendCommand } from "./cluster-keys.ts";
+import { askEach, type SendCommand } from "./cluster-keys.ts";
 import { Fingerprint } from "./fingerprint.ts";
 import type { Group } from "./key-pages.ts";
 import { readValue, tooLarge } from "./read-value.ts";
@@ -21,14 +21,12 @@ export interface DumpedKey {
   readonly deadline: number;
 }
 
-export function findKeys(ask: SendCommand, { keys, isLarge }: Group): Promise<DumpedKey[]> {
-  return Promise.all(
-    keys.map(async (key) => {
-      const calls = [isLarge ? tooLarge : ask(["DUMP", key]), ask(["PEXPIRETIME", key])] as const;
-      const [dump, deadline] = await Promise.all(calls);
-      return { dump, deadline: Number(deadline) };
-    }),
-  );
+export async function findKeys(ask: SendCommand, { keys, isLarge }: Group): Promise<DumpedKey[]> {
+  if (isLarge) return [{ dump: tooLarge, deadline: Number(await ask(["PEXPIRETIME", keys[0]!])) }];
+  const commands: (readonly [string, Buffer])[] = [];
+  for (const key of keys) commands.push(["DUMP", key], ["PEXPIRETIME", key]);
+  const replies = await askEach(ask, commands);
+  return keys.map((_, i) => ({ dump: replies[2 * i]!, deadline: Number(replies[2 * i + 1]) }));
 }
 
 export function isAbsent({ dump, deadline }: DumpedKey): boolean {

@@ -2,7 +2,7 @@
  * The limits on in-flight writes and bytes. They are below the cluster client's own limits, and high enough
  * to keep the cluster busy.
  */
-const writesMax = 8_192;
+const writesMax = 4_096;
 const bytesMax = 16_777_216; // 16 MiB
 
 /**
@@ -16,11 +16,12 @@ export class InFlightWrites {
   /** The callbacks of callers waiting for a write to finish. */
   readonly #waiting: (() => void)[] = [];
 
-  add(bytes: number, write: Promise<unknown>): void {
-    this.#writes++;
+  /** `count` is the number of writes that the promise stands for. */
+  add(bytes: number, write: Promise<unknown>, count: number = 1): void {
+    this.#writes += count;
     this.#bytes += bytes;
     const isOver = (): void => {
-      this.#writes--;
+      this.#writes -= count;
       this.#bytes -= bytes;
       for (const wake of this.#waiting.splice(0)) wake();
     };

@@ -1,14 +1,14 @@
 import { KvorumError } from "../base/errors.ts";
 import { chunkNodeBytes } from "../engine/structures/strings/string-reader.ts";
-import { ReplyError } from "../protocol/reply.ts";
+import { type Reply, ReplyError } from "../protocol/reply.ts";
 import { isStagingName } from "../protocol/staging-name.ts";
 import { visible } from "../remote/escape.ts";
-import type { SendCommand } from "./cluster-keys.ts";
+import { askEach, type SendCommand } from "./cluster-keys.ts";
 
 /** The COUNT argument of each SCAN. */
 const scanCount = 1_000;
 /** The limits on the number of keys in a group and on the approximate total size of their values. */
-const groupKeysMax = 128;
+const groupKeysMax = 512;
 const groupBytesMax = 2_097_152; // 2 MiB
 /**
  * Larger values are read in pages, because DUMP would block the server's other clients and the whole value
@@ -44,7 +44,7 @@ export interface Group {
  * group.
  */
 export async function groupsOf(ask: SendCommand, page: readonly Buffer[]): Promise<readonly Group[]> {
-  const sizes = await Promise.all(page.map((key) => sizeOf(ask, key)));
+  const sizes = await sizesOf(ask, page);
   const groups: Group[] = [];
   let keys: Buffer[] = [];
   let bytes = 0;
@@ -66,12 +66,19 @@ export async function groupsOf(ask: SendCommand, page: readonly Buffer[]): Promi
   return groups;
 }
 
-/** Returns the approximate size of a value. In kvorum, a sparse bitmap is much longer than its memory usage. */
-async function sizeOf(ask: SendCommand, key: Buffer): Promise<number> {
-  const usage = await ask(["MEMORY", "USAGE", key]);
-  if (typeof usage !== "number") return unknownBytes;
-  if (usage < chunkNodeBytes || usage > valueBytesMax || String(await ask(["TYPE", key])) !== "string")
-    return usage;
-  const length = await ask(["STRLEN", key]);
-  return typeof length === "number" ? Math.max(usage, length) : usage;
+/** Returns the approximate size of each value. In kvorum, a sparse bitmap is much longer than its memory usage. */
+async function sizesOf(ask: SendCommand, keys: readonly Buffer[]): Promise<number[]> {
+  const usages = await askEach(
+    ask,
+    keys.map((key) => ["MEMORY", "USAGE", key]),
+  );
+  const sizes = usages.map((usage) => (typeof usage === "number" ? usage : unknownBytes));
+  const mayBeSparse = (usage: Reply): boolean =>
+    typeof usage === "number" && usage >= chunkNodeBytes && usage <= valueBytesMax;
+  const addLength = async (i: number): Promise<void> => {
+    const length = String(await ask(["TYPE", keys[i]!])) === "string" && (await ask(["STRLEN", keys[i]!]));
+    if (typeof length === "number") sizes[i] = Math.max(sizes[i]!, length);
+  };
+  await Promise.all([...keys.keys()].filter((i) => mayBeSparse(usages[i]!)).map(addLength));
+  return sizes;
 }

@@ -1,17 +1,21 @@
 import { KvorumError } from "../base/errors.ts";
 import { limits } from "../base/limits.ts";
+import { copyBytes } from "../base/words.ts";
 import { type Reply, ReplyError } from "../protocol/reply.ts";
 import type { BloomFilter } from "../rdb/bloom/filter.ts";
 import { totalOf } from "../rdb/bloom/header.ts";
-import { encodeDump } from "../rdb/dump.ts";
+import { encodeDump, finishDump } from "../rdb/dump.ts";
+import { Output } from "../rdb/output.ts";
 import type { StreamSink, ValueKind, ValueSink } from "../rdb/value.ts";
 import { type RdbVersion, redis7Version } from "../rdb/version.ts";
+import { ValueWriter } from "../rdb/write-value.ts";
 import { quoted } from "../remote/escape.ts";
 import type { SendCommand } from "./cluster-keys.ts";
 import { cannotHold } from "./compare.ts";
 import { documentProblem } from "./documents.ts";
 import { chunksOf, missingFilterSupport } from "./filters.ts";
 import type { InFlightWrites } from "./in-flight-writes.ts";
+import type { KeyWrite } from "./redis/write-batches.ts";
 import type { ImportReport } from "./report.ts";
 import { hasRoundedNumber, roundedNumber } from "./rounding.ts";
 import { StagingKey, type StagingKeys } from "./staging-key.ts";
@@ -26,6 +30,8 @@ export interface Destination {
   readonly deadline: number;
   /** Called once: with "" after the value has been written, or with the error message if that failed. */
   readonly done: (problem: string) => void;
+  /** Adds the write of a whole value to a batch. If absent, each value is written separately. */
+  readonly batch?: ((write: KeyWrite) => void) | undefined;
 }
 
 export interface WriterOptions {
@@ -52,11 +58,17 @@ export class KeyWriter implements ValueSink {
   readonly #stagingKeys: StagingKeys | undefined;
   #to!: Destination;
   #kind: ValueKind = "string";
-  /** The elements that have not been sent yet. For a hash, fields and values alternate. */
-  #texts: Buffer[] = [];
+  /** The elements that have not been sent yet, and the offset after each. For a hash, fields and values alternate. */
+  readonly #texts = new Output();
+  #ends: number[] = [];
+  /** Encodes whole collections without field TTLs, in a version that every destination reads. */
+  readonly #encoded = new Output();
+  readonly #encoder = new ValueWriter(this.#encoded, 9);
   /** The scores of a sorted set, or the field expiry times of a hash. */
   #numbers: number[] = [];
   #bytes = 0;
+  /** The value, if it is a string that one SET can write. */
+  #string: Buffer | undefined;
   /** The key in which a large value is being built. */
   #staging: StagingKey | undefined;
   /** The chain of writes for the current value. Resolves with the first error message, or with "". */
@@ -90,12 +102,11 @@ export class KeyWriter implements ValueSink {
   }
 
   item(bytes: Buffer, from: number, to: number): void {
-    if (this.#kind === "string" && to - from > limits.valueBytesMax) {
-      this.#sendRanges(bytes.subarray(from, to));
-      return;
-    }
-    this.#add(bytes, from, to);
-    this.#sendFull();
+    if (this.#kind !== "string") {
+      this.#add(bytes, from, to);
+      this.#sendFull();
+    } else if (to - from > limits.valueBytesMax) this.#sendRanges(bytes.subarray(from, to));
+    else this.#string = copyOf(bytes, from, to);
   }
 
   field(bytes: Buffer, from: number, to: number): void {
@@ -117,11 +128,14 @@ export class KeyWriter implements ValueSink {
   }
 
   end(): void {
-    if (this.#staging !== undefined) this.#sendPart();
+    if (this.#string !== undefined) this.#writeWhole("SET", this.#string);
     // A collection that is read in pages may have been emptied before the first page was read.
-    else if (this.#texts.length > 0)
-      this.#write(this.#kind === "string" ? this.#set() : this.#restore(this.#payload()));
-    this.#finish();
+    else if (this.#staging === undefined && this.#ends.length > 0)
+      this.#writeWhole("RESTORE", this.#payload());
+    else {
+      this.#sendPart();
+      this.#finish();
+    }
   }
 
   stream(): StreamSink {
@@ -129,7 +143,7 @@ export class KeyWriter implements ValueSink {
     const send: SendPart = (payload, isLast, state) => {
       this.#bytes = payload.length;
       if (this.#staging !== undefined) this.#append([["XRESTORE", this.#staging.name, payload]]);
-      else if (isLast) this.#write(this.#restore(payload));
+      else if (isLast) this.#restore(payload);
       else this.#stage((staging) => staging.restore(payload));
       if (!isLast) return;
       this.#finish(async (problem) => {
@@ -149,17 +163,14 @@ export class KeyWriter implements ValueSink {
     const { ask, key } = this.#to;
     const payload = encodeDump(9, (value) => value.document(text, from, to));
     const change = hasRoundedNumber(text.subarray(from, to)) ? roundedNumber : "";
-    this.#bytes = payload.length;
-    this.#write(this.#restore(payload));
-    this.#finish((problem) => (problem === "" ? change : documentProblem(ask, key, problem)));
+    this.#writeWhole("RESTORE", payload, change, (problem) => documentProblem(ask, key, problem));
   }
 
   filter(filter: BloomFilter): void {
     const bytes = totalOf(filter.layers, "bytes");
     this.#writes = missingFilterSupport(this.#to.ask, this.#to.key);
     this.#bytes = bytes;
-    if (bytes <= limits.importPartBytes)
-      this.#write(this.#restore(encodeDump(9, (value) => value.filter(filter))));
+    if (bytes <= limits.importPartBytes) this.#restore(encodeDump(9, (value) => value.filter(filter)));
     else {
       const [header, ...chunks] = chunksOf(filter, limits.importPartBytes);
       const { name } = this.#stage((staging) => staging.create(["BF.LOADCHUNK", staging.name, ...header!]));
@@ -180,30 +191,33 @@ export class KeyWriter implements ValueSink {
 
   /** The estimated memory used by the buffered elements, in bytes. */
   get #memory(): number {
-    return this.#bytes + this.#texts.length * bytesPerText;
+    return this.#bytes + this.#ends.length * bytesPerText;
   }
 
   #add(bytes: Buffer, from: number, to: number): void {
-    this.#texts.push(Buffer.from(bytes.subarray(from, to)));
+    this.#texts.raw(bytes, from, to);
+    this.#ends.push(this.#texts.end);
     this.#bytes += to - from;
   }
 
   #clear(): void {
-    this.#texts = [];
-    this.#numbers = [];
+    this.#string = undefined;
+    this.#texts.end = 0;
+    if (this.#ends.length > 0) [this.#ends, this.#numbers] = [[], []];
     this.#bytes = 0;
   }
 
   #sendFull(): void {
-    if (this.#kind === "string") return;
-    if (this.#texts.length >= partElementsMax || this.#bytes >= limits.importPartBytes) this.#sendPart();
+    if (this.#ends.length >= partElementsMax || this.#bytes >= limits.importPartBytes) this.#sendPart();
   }
 
   #sendPart(): void {
     const kind = this.#kind;
-    if (kind === "string" || this.#texts.length === 0) return;
+    if (kind === "string" || this.#ends.length === 0) return;
     const { name } = this.#staging ?? this.#stage((staging) => staging.createCollection(kind));
-    this.#append(additionsOf(kind, name, this.#texts, this.#numbers));
+    const bytes = copyOf(this.#texts.bytes, 0, this.#texts.end);
+    const texts = this.#ends.map((end, i) => bytes.subarray(this.#startOf(i), end));
+    this.#append(additionsOf(kind, name, texts, this.#numbers));
   }
 
   /** Writes a string that is too long for SET. The last byte comes first, so that parts of zero bytes can be skipped. */
@@ -220,10 +234,31 @@ export class KeyWriter implements ValueSink {
     this.#append(commands);
   }
 
-  /** Queues the command that writes a whole value. */
-  #write(words: Words): void {
-    const { ask } = this.#to;
-    this.#queue([() => ask(words)]);
+  /** Writes a value with one command, and reports the result: `change` on success, or the error after `explain`. */
+  #writeWhole(
+    command: KeyWrite["command"],
+    value: Buffer,
+    change: string = "",
+    explain?: (problem: string) => Promise<string>,
+  ): void {
+    const to = this.#to;
+    const settle: KeyWrite["settle"] = (isWritten) =>
+      isWritten
+        ? to.done(change)
+        : to
+            .ask(wordsOf(command, to, value))
+            .then((reply) =>
+              reply instanceof ReplyError ? (explain?.(reply.message) ?? reply.message) : change,
+            )
+            .then(to.done);
+    if (to.batch === undefined) this.#inFlight.add(value.length, Promise.try(settle, false));
+    else to.batch({ command, key: to.key, value, deadline: to.deadline, settle });
+  }
+
+  /** Queues the RESTORE of a whole value. */
+  #restore(payload: Buffer): void {
+    const to = this.#to;
+    this.#queue([() => to.ask(wordsOf("RESTORE", to, payload))]);
   }
 
   /** Queues the creation of the staging key. */
@@ -268,43 +303,46 @@ export class KeyWriter implements ValueSink {
     this.#inFlight.add(this.#memory, this.#writes.then(explain).then(done));
   }
 
-  #set(): Words {
-    const { key, deadline } = this.#to;
-    return ["SET", key, this.#texts[0]!, ...(deadline === 0 ? [] : ["PXAT", deadline])];
-  }
-
-  #restore(payload: Buffer): Words {
-    const { key, deadline } = this.#to;
-    return ["RESTORE", key, deadline, payload, "REPLACE", ...(deadline === 0 ? [] : ["ABSTTL"])];
-  }
-
   #payload(): Buffer {
-    const hasDeadlines = this.#kind === "hash" && this.#numbers.some((number) => number !== 0);
-    return encodeDump(hasDeadlines ? (this.#rdbVersion ?? redis7Version) : 9, (value) => {
-      value.begin(this.#kind, -1, hasDeadlines);
-      this.#give(value);
-      value.end();
-    });
+    if (this.#kind === "hash" && this.#numbers.some((number) => number !== 0))
+      return encodeDump(this.#rdbVersion ?? redis7Version, (value) => this.#give(value, true));
+    this.#encoded.end = 0;
+    this.#give(this.#encoder, false);
+    const payload = finishDump(this.#encoded, 9);
+    return copyOf(payload, 0, payload.length);
   }
 
-  #give(value: ValueSink): void {
-    const [texts, numbers] = [this.#texts, this.#numbers];
+  #give(value: ValueSink, hasDeadlines: boolean): void {
+    const [{ bytes }, ends, numbers] = [this.#texts, this.#ends, this.#numbers];
+    value.begin(this.#kind, this.#kind === "hash" ? numbers.length : ends.length, hasDeadlines);
     if (this.#kind === "hash") {
-      for (const [i, deadline] of numbers.entries()) {
-        value.field(texts[i * 2]!, 0, texts[i * 2]!.length);
-        value.value(texts[i * 2 + 1]!, 0, texts[i * 2 + 1]!.length, deadline);
+      for (let i = 0; i < ends.length; i += 2) {
+        value.field(bytes, this.#startOf(i), ends[i]!);
+        value.value(bytes, ends[i]!, ends[i + 1]!, numbers[i / 2]!);
       }
     } else if (this.#kind === "zset") {
       // Sort in ascending order. RDB files list members in descending or arbitrary order.
       const order = [...numbers.keys()].sort(
-        (a, b) => compare(numbers[a]!, numbers[b]!) || Buffer.compare(texts[a]!, texts[b]!),
+        (a, b) =>
+          compare(numbers[a]!, numbers[b]!) ||
+          bytes.compare(bytes, this.#startOf(b), ends[b], this.#startOf(a), ends[a]),
       );
-      for (const i of order) value.member(texts[i]!, 0, texts[i]!.length, numbers[i]!);
-    } else for (const text of texts) value.item(text, 0, text.length);
+      for (const i of order) value.member(bytes, this.#startOf(i), ends[i]!, numbers[i]!);
+    } else for (let i = 0; i < ends.length; i++) value.item(bytes, this.#startOf(i), ends[i]!);
+    value.end();
+  }
+
+  #startOf(element: number): number {
+    return element === 0 ? 0 : this.#ends[element - 1]!;
   }
 }
 
 type Words = readonly (string | number | Buffer)[];
+
+function wordsOf(command: KeyWrite["command"], { key, deadline }: Destination, value: Buffer): Words {
+  if (command === "SET") return ["SET", key, value, ...(deadline === 0 ? [] : ["PXAT", deadline])];
+  return ["RESTORE", key, deadline, value, "REPLACE", ...(deadline === 0 ? [] : ["ABSTTL"])];
+}
 
 /** Returns the commands that add elements to a collection. `numbers` has their scores or expiry times. */
 export function additionsOf(
@@ -322,6 +360,13 @@ export function additionsOf(
     ["HSET", key, ...texts],
     ...expiring.map((i) => ["HPEXPIREAT", key, numbers[i]!, "FIELDS", 1, texts[i * 2]!]),
   ];
+}
+
+/** Copies bytes[from, to). For short ranges, it is several times as fast as `Buffer.from` with `subarray`. */
+export function copyOf(bytes: Buffer, from: number, to: number): Buffer {
+  const copy = Buffer.allocUnsafe(to - from);
+  copyBytes(bytes, from, to, copy, 0);
+  return copy;
 }
 
 function compare(a: number, b: number): number {

@@ -29,13 +29,13 @@ export class Spool {
 
   /** Appends entries. Calls must not overlap. */
   async add(entries: readonly Entry[]): Promise<void> {
-    const parts = entries.flatMap(([number, text]) => {
-      const head = Buffer.allocUnsafe(headBytes);
-      head.writeDoubleLE(number);
-      head.writeUInt32LE(text.length, 8);
-      return [head, text];
-    });
-    const page = Buffer.concat(parts);
+    const page = Buffer.allocUnsafe(entries.reduce((sum, [, text]) => sum + headBytes + text.length, 0));
+    let at = 0;
+    for (const [number, text] of entries) {
+      at = page.writeUInt32LE(text.length, page.writeDoubleLE(number, at));
+      page.set(text, at);
+      at += text.length;
+    }
     await writeTo(this.#file, [page], this.#end);
     this.#end += page.length;
   }

@@ -12,6 +12,7 @@ import { SnapshotSource } from "../etcd/snapshot-source.ts";
 import { InFlightWrites } from "../in-flight-writes.ts";
 import { IndexTransfer } from "../indexes/transfer.ts";
 import { LibraryTransfer } from "../libraries.ts";
+import { WriteBatches } from "../redis/write-batches.ts";
 import type { Source, SourceParts } from "../source.ts";
 import { FileCheck, FileComparison, FileCopy, FileNames } from "./file-sinks.ts";
 import { readRdb } from "./read-rdb.ts";
@@ -49,6 +50,7 @@ export class FileImport implements Source {
     const inFlight = new InFlightWrites();
     const copy = new FileCopy((db, words) => cluster.ask(db, words), report, inFlight, {
       stagingKeys: cluster.stagingKeys,
+      batches: new WriteBatches(cluster, inFlight),
     });
     await this.#read("copying", copy, inFlight);
     if (!skipsFunctions) await new LibraryTransfer(this.#parts).copy(copy.libraries);

@@ -8,7 +8,8 @@ import { checkDatabase } from "../databases.ts";
 import { Fingerprint, hashOfName } from "../fingerprint.ts";
 import type { InFlightWrites } from "../in-flight-writes.ts";
 import { type Group, valueBytesMax } from "../key-pages.ts";
-import { KeyWriter, type WriterOptions } from "../key-writer.ts";
+import { copyOf, KeyWriter, type WriterOptions } from "../key-writer.ts";
+import type { WriteBatches } from "../redis/write-batches.ts";
 import type { ImportReport } from "../report.ts";
 import type { SourceParts } from "../source.ts";
 
@@ -52,9 +53,16 @@ export class FileCopy extends KeyWriter implements FileSink {
   isFromValkey = false;
   readonly #call: Call;
   readonly #report: ImportReport;
+  readonly #batches: WriteBatches | undefined;
 
-  constructor(call: Call, report: ImportReport, inFlight: InFlightWrites, options?: WriterOptions) {
+  constructor(
+    call: Call,
+    report: ImportReport,
+    inFlight: InFlightWrites,
+    options?: WriterOptions & { readonly batches: WriteBatches },
+  ) {
     super(inFlight, report, options);
+    this.#batches = options?.batches;
     this.#call = call;
     this.#report = report;
   }
@@ -62,10 +70,12 @@ export class FileCopy extends KeyWriter implements FileSink {
   key({ db, deadline }: Readonly<KeyMetadata>, bytes: Buffer, from: number, to: number): void {
     checkDatabase(db);
     const report = this.#report;
-    const key = Buffer.from(bytes.subarray(from, to));
+    const batches = this.#batches;
+    const key = copyOf(bytes, from, to);
     const isOver = hasPassed(deadline);
     this.setDestination({
       ask: (words) => this.#call(db, words),
+      batch: batches && ((write) => batches.add(db, write)),
       key,
       deadline,
       done: (problem) => {

@@ -1,6 +1,8 @@
 import { systemClock } from "../../platform/clock.ts";
-import { ReplyError } from "../../protocol/reply.ts";
-import { dialectOfDump, isFilterDump, isRecentDump, isStreamDump } from "../../rdb/dump.ts";
+import { type Reply, ReplyError } from "../../protocol/reply.ts";
+import { dialectOfDump, dumpFooterBytes, isFilterDump, isRecentDump, isStreamDump } from "../../rdb/dump.ts";
+import { RdbInput } from "../../rdb/input.ts";
+import { valueTypes } from "../../rdb/value.ts";
 import type { Databases, SendCommand } from "../cluster-keys.ts";
 import { type DumpedKey, differenceOf, findKeys, isAbsent, onlyThere, problemOf } from "../compare.ts";
 import { mirroredDatabases, refusalToEmpty, requireDatabase, totalOf } from "../databases.ts";
@@ -16,6 +18,7 @@ import { Spool } from "../spool.ts";
 import { dumpIfIdempotent } from "../stream-pages.ts";
 import { CollectionPatcher } from "./collection-patcher.ts";
 import type { SourceLeases } from "./leased-keys.ts";
+import { type KeyWrite, WriteBatches } from "./write-batches.ts";
 
 /**
  * The number of concurrent readers. Each has its own connections to the source and several keys in flight.
@@ -60,6 +63,7 @@ export class KeyTransfer {
   readonly #source: KeySource;
   readonly #leased: SourceLeases | undefined;
   readonly #inFlight = new InFlightWrites();
+  readonly #batches: WriteBatches;
   readonly #patcher = new CollectionPatcher();
   readonly #readers = new Map<number, SendCommand>();
 
@@ -67,6 +71,7 @@ export class KeyTransfer {
     this.#parts = parts;
     this.#source = source;
     this.#leased = leased;
+    this.#batches = new WriteBatches(parts.cluster, this.#inFlight);
   }
 
   /**
@@ -146,7 +151,7 @@ export class KeyTransfer {
           const from = found[i]!;
           const update = isAbsent(from) ? this.#remove(db, key) : this.#replace(db, key, from, there?.[i]);
           this.#inFlight.add(bytesOf(from), update.then(onUpdate));
-          if (group.isLarge) await update;
+          if (group.isLarge) await this.#inFlight.end();
         }
         await this.#inFlight.waitForCapacity();
       }
@@ -199,7 +204,10 @@ export class KeyTransfer {
       patched === undefined
         ? there?.deadline === deadline && (await this.#difference(db, key, from, there, source)) === ""
         : patched === "same";
-    const problem = isSame || patched !== undefined ? "" : await this.#write(db, key, from, source);
+    const problem =
+      isSame || patched !== undefined
+        ? ""
+        : await new Promise<string>((done) => this.#write(db, key, from, source, done));
     const largeValueMs = startMs === undefined ? 0 : systemClock.monotonicMs() - startMs;
     if (isTooLarge(dump) && patched === undefined && problem === "")
       await this.#patcher.preload({ db, key, deadline, source, destination });
@@ -259,23 +267,48 @@ export class KeyTransfer {
         report.same++;
         continue;
       }
-      const write = this.#write(db, key, from, source).then((problem) => {
+      const done = (problem: string): void => {
         if (problem === "") report.copied++;
         else report.add(problem, db, key);
-      });
-      this.#inFlight.add(bytesOf(from), write);
+      };
       // A large value is written in parts with a separate in-flight limit, so wait until it is done.
-      if (group.isLarge) await write;
+      if (group.isLarge) done(await this.#writeAlone(db, key, from, source));
+      else this.#write(db, key, from, source, done);
     }
     await this.#inFlight.waitForCapacity();
   }
 
-  /** Writes a key to the cluster. Resolves with an error message, or with "" on success. */
-  async #write(db: number, key: Buffer, { dump, deadline }: DumpedKey, source: SendCommand): Promise<string> {
+  /** Writes a key to the cluster, in a batch if possible. Calls `done` with an error message, or with "" on success. */
+  #write(
+    db: number,
+    key: Buffer,
+    from: DumpedKey,
+    source: SendCommand,
+    done: (problem: string) => void,
+  ): void {
+    const { dump, deadline } = from;
+    const settle: KeyWrite["settle"] = (isWritten) =>
+      isWritten ? done("") : this.#writeAlone(db, key, from, source).then(done);
+    if (!isRestorable(dump)) {
+      this.#inFlight.add(bytesOf(from), Promise.try(settle, false));
+      return;
+    }
+    // SET takes the destination half as long as RESTORE.
+    const text = this.#batches.accepts("SET", dump.length) ? plainStringIn(dump) : undefined;
+    const command = text === undefined ? "RESTORE" : "SET";
+    this.#batches.add(db, { command, key, value: text ?? dump, deadline: Math.max(0, deadline), settle });
+  }
+
+  /** Writes a key with its own commands. Resolves with an error message, or with "" on success. */
+  async #writeAlone(
+    db: number,
+    key: Buffer,
+    { dump, deadline }: DumpedKey,
+    source: SendCommand,
+  ): Promise<string> {
     const ask = this.#askCluster(db);
     const { rdbVersion } = this.#parts.cluster;
-    // `KeyWriter` first checks that the cluster has Bloom filters, because RESTORE would report only bad data.
-    if (Buffer.isBuffer(dump) && !mayLoseData(dump) && !isFilterDump(dump, 0, dump.length)) {
+    if (isRestorable(dump)) {
       const payload = deadline < 0 ? [0, dump] : [deadline, dump, "ABSTTL"];
       const reply = await ask(["RESTORE", key, ...payload, "REPLACE"]);
       if (!(reply instanceof ReplyError)) return "";
@@ -387,6 +420,21 @@ async function* noted(
 /** Lets several readers consume one generator without closing it when one of them stops. */
 function shared<T>(items: AsyncGenerator<T, void, undefined>): AsyncIterable<T> {
   return { [Symbol.asyncIterator]: () => ({ next: () => items.next() }) };
+}
+
+/** Whether a DUMP reply can be passed to RESTORE as it is. For a Bloom filter, `KeyWriter` first checks that the cluster has them. */
+function isRestorable(dump: Reply): dump is Buffer {
+  if (!Buffer.isBuffer(dump) || mayLoseData(dump)) return false;
+  return !isModuleDump(dump) || !isFilterDump(dump, 0, dump.length);
+}
+
+/** Returns the string in a payload, or undefined if it has another type or an unknown version. */
+function plainStringIn(dump: Buffer): Buffer | undefined {
+  if (dump[0] !== valueTypes.string || dialectOfDump(dump, dump.length) === undefined) return undefined;
+  const input = new RdbInput(dump, 1, dump.length - dumpFooterBytes);
+  if (!input.hasTexts(1)) return undefined;
+  input.text(input.first);
+  return input.first.bytes.subarray(input.first.from, input.first.to);
 }
 
 /**

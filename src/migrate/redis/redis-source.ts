@@ -6,7 +6,13 @@ import { systemClock } from "../../platform/clock.ts";
 import type { TlsOptions } from "../../platform/net/net-connect.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
-import { ClusterKeys, type Databases, isUnsupported, type SendCommand } from "../cluster-keys.ts";
+import {
+  ClusterKeys,
+  type Commands,
+  type Databases,
+  isUnsupported,
+  type SendCommand,
+} from "../cluster-keys.ts";
 import { isShardedIn, shardsOf } from "../cluster-shards.ts";
 import { isMissingDatabase } from "../databases.ts";
 import { tooLarge } from "../read-value.ts";
@@ -159,15 +165,25 @@ export class RedisSource implements KeySource {
     // A load balancer may lead to another member than the one that sends the invalidations.
     const setup = this.isKvorum && this.#isFollowing ? [["CONSISTENCY", "READ", "linearizable"]] : [];
     const link = this.nodes.newLink(db, setup);
-    return async (words) => {
-      if (words[0] === "PEXPIRETIME" && this.#isOld) return deadlineFrom(await link.ask(["PTTL", words[1]!]));
-      const reply = await link.ask(words);
-      // Without DUMP, every value is read with the commands of its type.
-      if (words[0] === "DUMP" && reply instanceof ReplyError && isUnsupported(reply)) return tooLarge;
-      const isRefused = reply instanceof ReplyError && fatalErrors.test(reply.message);
-      if (isRefused && !optionalCommands.has(String(words[0]))) throw refusalOf(this.address, words, reply);
-      return reply;
+    const pipeline = async (commands: Commands): Promise<Reply[]> => {
+      const sent = this.#isOld
+        ? commands.map((words) => (words[0] === "PEXPIRETIME" ? words.with(0, "PTTL") : words))
+        : commands;
+      return (await link.pipeline(sent)).map((reply, i) => this.#checked(commands[i]!, reply));
     };
+    const ask: SendCommand = async (words) => (await pipeline([words]))[0]!;
+    return Object.assign(ask, { pipeline });
+  }
+
+  /** Returns the reply to a key command as a current Redis would give it. Throws an error that affects all keys. */
+  #checked(words: readonly RequestArgument[], reply: Reply): Reply {
+    if (!(reply instanceof ReplyError))
+      return this.#isOld && words[0] === "PEXPIRETIME" ? deadlineFrom(reply) : reply;
+    // Without DUMP, every value is read with the commands of its type.
+    if (words[0] === "DUMP" && isUnsupported(reply)) return tooLarge;
+    if (fatalErrors.test(reply.message) && !optionalCommands.has(String(words[0])))
+      throw refusalOf(this.address, words, reply);
+    return reply;
   }
 
   /**

@@ -17,6 +17,10 @@ export class SlotOwners {
     this.home = home;
   }
 
+  get isCluster(): boolean {
+    return this.#owners !== undefined;
+  }
+
   /** The addresses of all nodes that may hold keys. */
   get nodes(): readonly string[] {
     return this.#owners === undefined ? [this.home] : [...new Set([...this.#owners, ...this.#importing])];

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { argumentsOf, type EngineClient, newestClient } from "../../../../test/support/engine/harness.ts";
+import { importScript } from "../../../protocol/import-script.ts";
 import { keySlot } from "../../../protocol/key-slot.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { applyTransaction } from "../../executor/apply-transaction.ts";
@@ -58,6 +59,17 @@ test("commands and scripts that a split would break are recorded, and no others"
       client.run(...line!.split(" "));
       assert.equal(conflictsOf(client), db === 0 ? expected : "", `${line} in database ${db}`);
     }
+  }
+});
+
+test("the batches of an import are not recorded, unlike a similar script", () => {
+  const client = newestClient();
+  for (const [script, expected] of [
+    [importScript, ""],
+    [importScript.replaceAll("failed", "missed"), 'keys EVAL "b" and "a"'],
+  ]) {
+    client.run("EVAL", script!, 2, "a", "b", "SET", 1, 2);
+    assert.deepEqual([client.run("GET", "b"), conflictsOf(client)], ['"2"', expected]);
   }
 });
 

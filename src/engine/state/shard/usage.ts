@@ -4,6 +4,7 @@ import type { Command } from "../../../protocol/commands/definition.ts";
 import { maySpread, shardScopeOf } from "../../../protocol/commands/sharding.ts";
 import { SlotSpan, slotOfPattern } from "../../../protocol/commands/slot-span.ts";
 import { commandOf, commands, execCommand } from "../../../protocol/commands/table.ts";
+import { importScript } from "../../../protocol/import-script.ts";
 import { keySlot } from "../../../protocol/key-slot.ts";
 import type { ApplyContext } from "../../storage/keys/apply-context.ts";
 import type { Waiters } from "../waiters/waiters.ts";
@@ -78,6 +79,9 @@ export class Usage {
   /** `keyCount` is the number of declared keys, which follow it in `args`. */
   beginScript(command: Command, args: Arguments, db: number, keyCount: number): void {
     this.#begin(command);
+    // An import regroups its batches after a split.
+    if (this.#depth === 1 && args.lengthOf(1) === importScript.length)
+      this.#skipsKeys ||= args.text(1) === importScript;
     if (db !== 0) this.#add(command, args, db);
     else if (!this.#skipsKeys) for (let i = 0; i < keyCount; i++) this.#span.addKey(args, firstScriptKey + i);
     if (this.#span.isEmpty) this.#span.add(this.#shard.ownership.first, "no declared keys");

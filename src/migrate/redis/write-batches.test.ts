@@ -1,0 +1,110 @@
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { LiveServer } from "../../../test/support/server/live-server.ts";
+import { lowerLimits } from "../../../test/support/with-limits.ts";
+import { ClusterKeys } from "../cluster-keys.ts";
+import { InFlightWrites } from "../in-flight-writes.ts";
+import { type KeyWrite, WriteBatches } from "./write-batches.ts";
+
+const deadline = 4_102_444_800_000;
+
+/** Starts a server, and returns a client of the default user and one of a user with these ACL rules. */
+async function start(t: TestContext, rules: string = "~* +@all"): Promise<[ClusterKeys, ClusterKeys]> {
+  const node = await LiveServer.start({ databases: 2 });
+  const target = { addresses: [{ host: "127.0.0.1", port: node.port }], db: 0 };
+  const admin = new ClusterKeys({ ...target, username: undefined, password: undefined });
+  const user = new ClusterKeys({ ...target, username: "importer", password: "secret" });
+  t.after(() => Promise.all([admin.close(), user.close()]).then(() => node[Symbol.asyncDispose]()));
+  await admin.ask(0, ["ACL", "SETUSER", "importer", "on", ">secret", ...rules.split(" ")]);
+  return [admin, user];
+}
+
+type Write = Partial<Omit<KeyWrite, "key">> & { readonly key: string; readonly db?: number };
+
+/** Adds the writes. Resolves with the batches, and with the keys that they have not written. */
+async function write(cluster: ClusterKeys, writes: readonly Write[]): Promise<[WriteBatches, string[]]> {
+  const inFlight = new InFlightWrites();
+  const batches = new WriteBatches(cluster, inFlight);
+  const [settled, left]: [string[], string[]] = [[], []];
+  for (const { key, db = 0, ...rest } of writes) {
+    const settle = (isWritten: boolean): void => {
+      settled.push(key);
+      if (!isWritten) left.push(key);
+    };
+    batches.add(db, {
+      command: "SET",
+      value: Buffer.from(key),
+      deadline: 0,
+      settle,
+      ...rest,
+      key: Buffer.from(key),
+    });
+  }
+  await inFlight.end();
+  assert.deepEqual(settled.sort(), writes.map(({ key }) => key).sort());
+  return [batches, left.sort()];
+}
+
+function numbered(count: number, prefix: string = "k"): Write[] {
+  return Array.from({ length: count }, (_, i) => ({ key: `${prefix}${i}` }));
+}
+
+test("batches replace values and TTLs of any type in each database", async (t) => {
+  const [admin, user] = await start(t);
+  await admin.ask(0, ["RPUSH", "list", "\0\r\n", 7]);
+  const payload = (await admin.ask(0, ["DUMP", "list"])) as Buffer;
+  const writes = numbered(96).map(({ key }, i) => ({
+    key,
+    db: i % 2,
+    deadline: [0, deadline + i, 1][i % 3]!,
+    ...(i % 4 > 1 && { command: "RESTORE" as const, value: payload }),
+  }));
+  for (const { db, key } of writes) {
+    await admin.ask(db, ["SADD", key, "old"]);
+    await admin.ask(db, ["EXPIRE", key, 1_000]);
+  }
+  assert.deepEqual((await write(user, writes))[1], []);
+  for (const { db, key, deadline, command } of writes) {
+    assert.equal(await admin.ask(db, ["PEXPIRETIME", key]), deadline === 1 ? -2 : deadline || -1, key);
+    const value = await admin.ask(db, command === undefined ? ["GET", key] : ["LRANGE", key, 0, -1]);
+    if (deadline !== 1) assert.equal(String(value), command === undefined ? key : "\0\r\n,7");
+  }
+  assert.deepEqual([...user.writtenDatabases].sort(), [0, 1]);
+});
+
+test("a batch is one write, and is limited in keys and in bytes", async (t) => {
+  const [admin, user] = await start(t);
+  const { mock } = t.mock.method(user, "call");
+  await write(user, numbered(1_000));
+  assert.deepEqual([mock.callCount(), await admin.size(0)], [2, 1_000]);
+  using _limits = lowerLimits({ importPartBytes: 20 });
+  await write(user, numbered(10));
+  assert.equal(mock.callCount(), 4);
+});
+
+test("a key that fails or is too large is returned, and keeps its old value", async (t) => {
+  const [admin, user] = await start(t);
+  await admin.ask(0, ["MSET", "corrupt", "old", "large", "old"]);
+  const value = (await admin.ask(0, ["DUMP", "corrupt"])) as Buffer;
+  const [batches, left] = await write(user, [
+    ...numbered(20).map(({ key }) => ({ key, command: "RESTORE" as const, value })),
+    { key: "corrupt", command: "RESTORE", value: value.subarray(1) },
+    { key: "last", command: "RESTORE", value },
+    { key: "large", value: Buffer.alloc(100_000) },
+  ]);
+  assert.deepEqual([left, batches.accepts("RESTORE", 1)], [["corrupt", "large"], true]);
+  assert.equal(String(await admin.ask(0, ["MGET", "corrupt", "large", "last"])), "old,old,old");
+});
+
+for (const rules of ["~* +@all -eval", "~* +@all -set", "~other:* +@all"])
+  test(`all keys are returned, and no more batches are sent, with the rules ${rules}`, async (t) => {
+    const [admin, user] = await start(t, rules);
+    const [batches, left] = await write(user, numbered(20));
+    assert.deepEqual([left.length, await admin.size(0), batches.accepts("SET", 1)], [20, 0, false]);
+  });
+
+test("a full store returns all keys", async (t) => {
+  const [admin, user] = await start(t);
+  assert.equal(String(await admin.ask(0, ["CONFIG", "SET", "maxmemory", 1])), "OK");
+  assert.deepEqual([(await write(user, numbered(20)))[1].length, await admin.size(0)], [20, 0]);
+});
