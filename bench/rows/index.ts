@@ -6,6 +6,7 @@ import { cache } from "./cache.ts";
 import { client } from "./client.ts";
 import { collectionsP1, collectionsP16 } from "./collections.ts";
 import { commandCost } from "./command-cost.ts";
+import { commandLine } from "./command-line.ts";
 import { commands } from "./commands.ts";
 import { costCurve } from "./cost-curve.ts";
 import { durable } from "./durable.ts";
@@ -102,4 +103,5 @@ export const rows: readonly Row[] = [
   shardMerge,
   forwarded,
   client,
+  commandLine,
 ];
