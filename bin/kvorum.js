@@ -1,5 +1,12 @@
 #!/usr/bin/env node
-import { existsSync, readFileSync } from "node:fs";
+
+if (Number.parseInt(process.versions.node, 10) < 26) {
+  console.error(`kvorum needs Node.js 26 or later, but this is ${process.version}: upgrade Node.js`);
+  process.exit(1);
+}
+
+// An import statement would evaluate the lazy getters of the module, which load further modules.
+const { existsSync, readFileSync } = process.getBuiltinModule("node:fs");
 
 // As PID 1 in a container, a process receives only the signals that it has a handler for. The handlers are installed
 // before the program loads, so that Ctrl-C and `docker stop` terminate every command at any time.
@@ -14,10 +21,7 @@ if (process.pid === 1) {
     });
 }
 
-if (Number.parseInt(process.versions.node, 10) < 26) {
-  console.error(`kvorum needs Node.js 26 or later, but this is ${process.version}: upgrade Node.js`);
-  process.exitCode = 1;
-} else if (existsSync(new URL("../dist/cli/main.js", import.meta.url))) {
+if (existsSync(new URL("../dist/cli/main.js", import.meta.url))) {
   await import("../dist/cli/main.js");
 } else {
   console.error("kvorum is not built yet: run `npm ci` (or `npm run build`) in its folder first");

@@ -1,8 +1,5 @@
-import { existsSync, readFileSync } from "node:fs";
-import { createRequire } from "node:module";
-import { join } from "node:path";
-import { Script } from "node:vm";
-import { codeCachePath } from "./code-cache.ts";
+import { type ChunkFunction, type ChunkPlace, type RangeReader, runChunks } from "./chunk-loader.ts";
+import { codeCachePath, readCodeCache } from "./code-cache.ts";
 
 /**
  * Runs the bundled `kvorum` program, with its precompiled bytecode if that was built for this version of
@@ -11,15 +8,36 @@ import { codeCachePath } from "./code-cache.ts";
 
 /** The file name of the bundle, which contains a hash of its contents. It is substituted by the build. */
 declare const BUNDLE_NAME: string;
+/** Where each chunk is in the bundle, by import specifier. It is substituted by the build. */
+declare const CHUNK_PLACES: Readonly<Record<string, ChunkPlace>>;
 
-// Commander imports "node:process", and that import reads every enumerable property of `process`. Accessing `stdin`
-// makes a pipe non-blocking, so a shell that shares the pipe would fail with EAGAIN.
-Object.defineProperty(process, "stdin", { enumerable: false });
+// An import statement would evaluate the lazy getters of a built-in module, which load further modules.
+const { existsSync, openSync, readSync } = process.getBuiltinModule("node:fs");
+const { createRequire } = process.getBuiltinModule("node:module");
+const { join } = process.getBuiltinModule("node:path");
+const { Script } = process.getBuiltinModule("node:vm");
 
 const filename = join(import.meta.dirname, BUNDLE_NAME);
-const cache = codeCachePath(filename);
-const program = new Script(readFileSync(filename, "latin1"), {
-  filename,
-  ...(existsSync(cache) ? { cachedData: readFileSync(cache) } : {}),
-}).runInThisContext();
-program(createRequire(filename), import.meta.dirname);
+const readSource = open(filename);
+const readCache = existsSync(codeCachePath(filename)) ? open(codeCachePath(filename)) : undefined;
+runChunks("./main.js", compile, createRequire(filename), import.meta.dirname);
+
+function compile(name: string): ChunkFunction {
+  const { index, start, end, lineOffset } = CHUNK_PLACES[name]!;
+  return new Script(readSource(start, end).toString("latin1"), {
+    filename,
+    lineOffset,
+    ...(readCache && { cachedData: readCodeCache(readCache, index) }),
+  }).runInThisContext();
+}
+
+/** Opens a file for the lifetime of the process, which can thus load a chunk after an upgrade has deleted the file. */
+function open(path: string): RangeReader {
+  const descriptor = openSync(path, "r");
+  return (start, end) => {
+    const bytes = Buffer.allocUnsafe(end - start);
+    if (readSync(descriptor, bytes, 0, bytes.length, start) < bytes.length)
+      throw new Error(`${path} is truncated: install kvorum again`);
+    return bytes;
+  };
+}

@@ -1,5 +1,4 @@
-import { basename } from "node:path";
-import { type OutputFile, transform } from "esbuild";
+import { transform } from "esbuild";
 
 /** Generates the expressions that replace static and dynamic imports. `from` is a string literal. */
 interface Loader {
@@ -22,38 +21,23 @@ const commonJsLoader: Loader = {
 const exportStatement = /^export (\{[^}]*\});$/m;
 
 /**
- * Links the ES modules ("chunks") that esbuild's code splitting produces into the source of one function, which
- * takes `require` and `__dirname`. Each chunk becomes an inner function that runs when it is first imported.
+ * Converts one of the ES modules ("chunks") that esbuild's code splitting produces to a script, because `vm` has a
+ * stable code cache only for scripts. The script evaluates to a `ChunkFunction`.
  *
  * esbuild can produce a single script too, but turns every top-level constant and class into a variable. V8's
  * optimizing compiler must then load and check each of them on every use, instead of folding it into the code.
  */
-export async function linkChunks(
-  chunks: readonly Pick<OutputFile, "path" | "text">[],
-  entry: string,
-): Promise<string> {
-  const functions = await Promise.all(
-    chunks.map(
-      async ({ path, text }) => `"./${basename(path)}"() {\n${await toFunctionBody(text, linkedLoader)}\n}`,
-    ),
-  );
+export async function toScript(chunk: string): Promise<string> {
   // Buffer and performance are getters, which V8 would otherwise call on every use.
-  return `(function (require, __dirname) {
+  const globals = ["Buffer", "performance"].filter((name) => chunk.includes(name));
+  return `(function (__load, __import, __dirname) {
 "use strict";
-const { Buffer, performance } = globalThis;
-const __chunks = {\n${functions.join(",\n")}\n};
-const __exports = new Map();
-function __load(name) {
-  if (!Object.hasOwn(__chunks, name)) return require(name);
-  if (!__exports.has(name)) __exports.set(name, __chunks[name]());
-  return __exports.get(name);
-}
-async function __import(name) {
-  const loaded = __load(name);
-  return Object.hasOwn(__chunks, name) ? loaded : Object.create(loaded, { default: { value: loaded } });
-}
-__load("./${entry}");
-})`;
+const { ${globals.join(", ")} } = globalThis;
+return (function () {
+${await toFunctionBody(chunk, linkedLoader)}
+})();
+});
+`;
 }
 
 /** Converts a chunk to a CommonJS module, which expects the other chunks to have the extension `.cjs`. */

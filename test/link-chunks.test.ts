@@ -2,17 +2,27 @@ import assert from "node:assert/strict";
 import { createRequire } from "node:module";
 import { test } from "node:test";
 import { compileFunction, runInThisContext } from "node:vm";
-import { exportedNames, linkChunks, restoreClassNames, toCommonJs } from "../scripts/link-chunks.ts";
+import { type ChunkFunction, runChunks } from "../scripts/chunk-loader.ts";
+import { exportedNames, restoreClassNames, toCommonJs, toScript } from "../scripts/link-chunks.ts";
 
-function link(chunks: Readonly<Record<string, string>>): Promise<string> {
-  return linkChunks(
-    Object.entries(chunks).map(([name, text]) => ({ path: `/out/${name}`, text })),
-    "main.js",
-  );
+/** Runs the chunk main.js, and returns the names of the chunks that have been compiled so far. */
+async function run(
+  chunks: Readonly<Record<string, string>>,
+  require: (name: string) => object,
+): Promise<string[]> {
+  const scripts = new Map<string, string>();
+  for (const [name, text] of Object.entries(chunks)) scripts.set(`./${name}`, await toScript(text));
+  const compiled: string[] = [];
+  const compile = (name: string): ChunkFunction => {
+    compiled.push(name);
+    return runInThisContext(scripts.get(name)!);
+  };
+  runChunks("./main.js", compile, require, "/out");
+  return compiled;
 }
 
-test("a linked chunk runs once, when it is first imported", async () => {
-  const source = await link({
+test("a chunk is compiled and evaluated once, when it is first imported", async () => {
+  const chunks = {
     "main.js": [
       'import {\n  note as log\n} from "./shared.js";',
       'import path, { sep } from "node:path";',
@@ -28,20 +38,18 @@ test("a linked chunk runs once, when it is first imported", async () => {
       "export {\n  finish\n};",
     ].join("\n"),
     "unused.js": 'throw new Error("evaluated");',
-  });
+  };
   const require = createRequire(import.meta.url);
-  const notes = await new Promise((report) => {
-    runInThisContext(source)((name: string) => (name === "test" ? { report } : require(name)));
-  });
-  assert.deepEqual(notes, [true, "lazy"]);
+  const { promise: notes, resolve: report } = Promise.withResolvers();
+  const compiled = await run(chunks, (name) => (name === "test" ? { report } : require(name)));
+  assert.deepEqual(await notes, [true, "lazy"]);
+  assert.deepEqual(compiled, ["./main.js", "./shared.js", "./lazy.js"]);
 });
 
 test("a dynamic import of a package has a default export, and evaluates none of its lazy getters", async () => {
-  const source = await link({
-    "main.js": 'import("lazy").then((lazy) => lazy.report([lazy.name, lazy.default.name]));',
-  });
+  const text = 'import("lazy").then((lazy) => lazy.report([lazy.name, lazy.default.name]));';
   const names = await new Promise((report) => {
-    runInThisContext(source)(() => ({
+    void run({ "main.js": text }, () => ({
       name: "lazy",
       report,
       get costly() {
@@ -53,13 +61,13 @@ test("a dynamic import of a package has a default export, and evaluates none of 
 });
 
 test("only variables that are never reassigned become constants", async () => {
-  const source = await link({ "main.js": "var max = 3;\nvar count = 0;\nfunction add() {\n  count++;\n}" });
+  const source = await toScript("var max = 3;\nvar count = 0;\nfunction add() {\n  count++;\n}");
   assert.match(source, /^const max = 3;\nvar count = 0;$/m);
 });
 
 test("an exported variable that is reassigned fails the build, since importers would miss the change", async () => {
   const text = "var count = 0;\nfunction add() {\n  count++;\n}\nexport {\n  add,\n  count\n};";
-  await assert.rejects(link({ "main.js": text }), /variable count is reassigned/);
+  await assert.rejects(toScript(text), /variable count is reassigned/);
 });
 
 test("a CommonJS chunk requires other chunks when they are imported, and keeps its class names", async () => {

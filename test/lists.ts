@@ -71,6 +71,7 @@ export const slowLists: Readonly<Record<string, readonly string[]>> = {
     "test/releases/recorded/each-release.",
     // The package, real processes and clients, and a browser
     "test/cli/dump-log.",
+    "test/cli/loading.",
     "test/clients/failover.",
     "test/cluster/leader-death.",
     "test/http/dashboard-renames.",

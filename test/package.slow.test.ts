@@ -34,7 +34,7 @@ after(() => project[Symbol.dispose]());
 test("the tarball has no V8 code cache, and its program runs without one", async () => {
   const installed = join(project.path, "node_modules/kvorum");
   const names = readdirSync(join(installed, "dist/cli")).map((name) => name.replace(/-[\da-f]{8}/, ""));
-  assert.deepEqual(names.sort(), ["kvorum.js", "liveness-worker.js", "main.js"]);
+  assert.deepEqual(names.sort(), ["LICENSES.txt", "kvorum.js", "liveness-worker.js", "main.js"]);
   const output = await project.run(process.execPath, [join(installed, "bin/kvorum.js"), "--version"]);
   assert.match(output, /^\d+\.\d+\.\d+\n$/);
 });

@@ -10,9 +10,6 @@ import { targetOf } from "./target.ts";
 
 export function addCliCommand(program: Command): void {
   addOneShotOptions(program.command("cli [command...]"))
-    .description(
-      "Open an interactive shell, execute commands from a pipe (one per line), or execute one command",
-    )
     .addHelpText("after", examples)
     .action((words: string[], _options: unknown, command: Command) =>
       runShellOrCommand(words, command.optsWithGlobals()),

@@ -1,5 +1,5 @@
 import { withoutCredentialsOf } from "../platform/net/url-credentials.ts";
-import { commandNamed } from "../protocol/commands/table.ts";
+import { commandNamed } from "../protocol/commands/named.ts";
 import { settingForForeignName } from "../settings/suggestions.ts";
 
 /**

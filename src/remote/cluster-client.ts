@@ -1,48 +1,15 @@
-import { formatAddress } from "../base/address.ts";
-import { limits } from "../base/limits.ts";
 import { KvClient } from "../client/api/client.ts";
-import { type ConnectionError, KvClientError } from "../client/errors.ts";
-import { originalOf } from "../client/operations/failed-call.ts";
-import type { ReadPolicy } from "../client/options/options.ts";
-import { type Reply, ReplyError } from "../protocol/reply.ts";
+import type { Reply } from "../protocol/reply.ts";
 import type { RequestArgument } from "../protocol/request-encoder.ts";
-import { explainConnectionError, noServer } from "./connection-errors.ts";
+import { type ClientOptions, clientOptionsOf, connect, toErrorReply } from "./client-setup.ts";
 import type { Target } from "./target.ts";
-
-export interface ClientOptions {
-  /** The timeout for one operation including its retries, or 0 for none. */
-  readonly timeoutMs: number;
-  /** The connection is dropped if a reply is pending and no data arrives for this long. Defaults to 2 s. */
-  readonly silenceMs?: number;
-  /** Whether to defer connecting until the first operation. */
-  readonly isLazy?: boolean;
-  /** Which member serves reads. */
-  readonly readFrom?: ReadPolicy;
-  /** Whether reads are linearizable regardless of the server's `read-mode`. */
-  readonly isLinearizable?: boolean;
-}
 
 /**
  * Creates a client for the cluster that the target's servers belong to. It connects in the background and
  * does not report connection failures.
  */
 export function clusterClient(target: Target, options: ClientOptions): KvClient {
-  const { timeoutMs, silenceMs, isLazy = false, readFrom } = options;
-  const { username, password, db, tls } = target;
-  return new KvClient({
-    addresses: target.addresses.map(formatAddress),
-    ...(username !== undefined && { username }),
-    ...(password !== undefined && { password }),
-    ...(tls !== undefined && { tls }),
-    database: db,
-    name: "kvorum-cli",
-    timeout: timeoutMs,
-    connectTimeout: limits.commandConnectMs,
-    lazyConnect: isLazy,
-    ...(readFrom !== undefined && { readFrom }),
-    ...(options.isLinearizable && { consistency: "linearizable" }),
-    ...(silenceMs !== undefined && { silence: silenceMs }),
-  });
+  return new KvClient(clientOptionsOf(target, options));
 }
 
 /**
@@ -51,27 +18,8 @@ export function clusterClient(target: Target, options: ClientOptions): KvClient 
  */
 export async function openClient(target: Target, options: ClientOptions): Promise<KvClient> {
   const client = clusterClient(target, options);
-  const failures = failuresOf(client, target);
-  let isConnected = false;
-  client.on("connect", () => {
-    isConnected = true;
-  });
-  // Ignore this error: the per-server failures are more specific.
-  await client.connect().catch(() => {});
-  if (isConnected) return client;
-  client.destroy();
-  throw noServer([...failures.values()]);
-}
-
-/**
- * Returns a live map of connection errors by address. They are more specific than the errors of operations.
- */
-export function failuresOf(client: KvClient, { db }: Target): ReadonlyMap<string, ConnectionError> {
-  const failures = new Map<string, ConnectionError>();
-  client.on("unreachable", ({ address, error }) =>
-    failures.set(address, explainConnectionError(error, address, db)),
-  );
-  return failures;
+  await connect(client, client, target);
+  return client;
 }
 
 /**
@@ -80,17 +28,4 @@ export function failuresOf(client: KvClient, { db }: Target): ReadonlyMap<string
  */
 export function callCluster(client: KvClient, words: readonly RequestArgument[]): Promise<Reply> {
   return client.send(words, { as: "bytes" }).catch(toErrorReply);
-}
-
-/** Converts an error that came from the server back into an error reply. Rethrows any other error. */
-export function toErrorReply(error: unknown): ReplyError {
-  const original = error instanceof KvClientError ? originalOf(error) : undefined;
-  if (original?.cause instanceof ReplyError && original.code === "NOPERM") return original.cause;
-  if (original !== undefined && isServerError(original)) return new ReplyError(original.message);
-  throw original ?? error;
-}
-
-/** Whether the error is a server reply. Its message starts with the error code, unless it has none, as in search. */
-function isServerError({ code, message, cause }: KvClientError): boolean {
-  return message === code || message.startsWith(`${code} `) || (code === "ERR" && cause === undefined);
 }

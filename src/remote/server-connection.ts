@@ -4,7 +4,8 @@ import { ConnectionError, KvClientError } from "../client/errors.ts";
 import { nameOf } from "../client/options/options.ts";
 import type { Reply } from "../protocol/reply.ts";
 import type { RequestArgument } from "../protocol/request-encoder.ts";
-import { clusterClient, failuresOf, toErrorReply } from "./cluster-client.ts";
+import { failuresOf, toErrorReply } from "./client-setup.ts";
+import { clusterClient } from "./cluster-client.ts";
 import { noServer } from "./connection-errors.ts";
 import type { Target } from "./target.ts";
 

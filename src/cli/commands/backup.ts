@@ -10,7 +10,6 @@ import { addServerOptions, targetOf } from "../target.ts";
 
 export function addBackupCommand(program: Command): void {
   addServerOptions(program.command("backup <file>"))
-    .description("Back up a running node to a file, and verify the file")
     .option("--force", "overwrite the file if it exists")
     .option("--stale", "also back up a node that cannot confirm that its data is current")
     .option("--json", "print a summary of the backup as JSON")

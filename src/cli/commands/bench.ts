@@ -14,7 +14,6 @@ type Options = Readonly<Record<string, unknown>>;
 
 export function addBenchCommand(program: Command): void {
   addTargetOptions(program.command("bench"))
-    .description("Benchmark a cluster's throughput and latency")
     .addOption(
       new Option("--command <KIND>", "workload; mixed is one set per four gets")
         .choices(loadKinds)

@@ -32,7 +32,6 @@ const pemBytesMax = 1_048_576;
 export function addCertCommand(program: Command): void {
   program
     .command("cert <directory>")
-    .description("Create TLS certificates: a CA, one shared by all nodes, and one for a user")
     .option(
       "--host <HOSTS>",
       `names and addresses of the nodes, separated by commas (default: ${defaultHosts})`,

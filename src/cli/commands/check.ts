@@ -35,7 +35,6 @@ import { PhaseBars, progressBar } from "../print/progress.ts";
 export function addCheckCommand(program: Command): void {
   program
     .command("check <path>")
-    .description("Check a data directory or a backup for corruption, without changing it")
     .option("--repair", "only truncate a torn write at the end of the log, as startup does")
     .option("--cluster-id <ID>", "check only this cluster of a backup directory")
     .option("--json", "print as JSON")

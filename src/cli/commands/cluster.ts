@@ -12,7 +12,6 @@ import { ignoreOutputErrors } from "../print/output.ts";
 export function addClusterCommand(program: Command): void {
   program
     .command("cluster")
-    .description("Run a cluster of several nodes on this machine, until Ctrl-C")
     .addOption(
       new Option("--nodes <COUNT>", "number of nodes (default: 3, or the number found in the directory)"),
     )

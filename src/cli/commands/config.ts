@@ -12,7 +12,6 @@ import { colorsFor, write } from "../print/output.ts";
  */
 export function addConfigCommand(program: Command, addOptions: (command: Command) => Command): void {
   const config = addOptions(program.command("config"))
-    .description("Print every setting of a node, with its value and source")
     .option("--json", "print as JSON")
     .addHelpText(
       "after",

@@ -36,7 +36,6 @@ import { isLatest, readTime, timeFormats } from "../time-option.ts";
 export function addDumpLogCommand(program: Command): void {
   program
     .command("dump-log <directory>")
-    .description("Print or search the log of a data directory or a log archive")
     .option("--command <NAME>", "only this command; can be repeated", repeated)
     .option("--key <PATTERN>", "only commands on this key, or on keys that match; can be repeated", repeated)
     .option("--since <TIME>", `the earliest time to print, such as ${timeFormats}`)

@@ -3,7 +3,6 @@ import { addServerOptions, wholeTargetOf } from "../target.ts";
 
 export function addExportCommand(program: Command): void {
   addServerOptions(program.command("export <file>"))
-    .description("Export all keys of a cluster to an RDB file that Redis or Valkey can load")
     .addOption(
       new Option("--for <SERVER>", "the server that will load the file")
         .choices(["redis", "valkey"])

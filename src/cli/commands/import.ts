@@ -7,7 +7,6 @@ import { addServerOptions, wholeTargetOf } from "../target.ts";
 
 export function addImportCommand(program: Command): void {
   addServerOptions(program.command("import <source>"))
-    .description("Copy a running Redis or etcd, or one of their files, into a cluster")
     .option("--verify", "compare key by key and report differences, without copying")
     .option("--delete", "also delete keys that are not in the source")
     .option("--follow", "keep copying changes until Enter, SIGUSR2 or --finish-file; needs --delete")

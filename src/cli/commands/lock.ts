@@ -8,7 +8,6 @@ import { addTargetOptions, targetOf } from "../target.ts";
 
 export function addLockCommand(program: Command): void {
   addTargetOptions(program.command("lock <name> <command...>"))
-    .description("Run a command while holding a distributed lock")
     .addOption(new Option("--wait <SECONDS>", "give up after this long, with exit code 1; by default never"))
     .addOption(ttlOption())
     .addOption(graceOption())
@@ -25,7 +24,6 @@ export function addLockCommand(program: Command): void {
 
 export function addLeaseCommand(program: Command): void {
   addTargetOptions(program.command("lease <key> <value> <command...>"))
-    .description("Set a key for as long as a command runs")
     .addOption(ttlOption())
     .addOption(graceOption())
     .addHelpText("after", "\nExample:\n  kvorum lease workers/7 10.0.0.7:80 -- ./worker")

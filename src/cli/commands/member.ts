@@ -17,7 +17,6 @@ type Options = Readonly<Record<string, unknown>>;
 export function addMemberCommand(program: Command): void {
   const member = program
     .command("member")
-    .description("List, add, remove or promote cluster members")
     .addHelpText("after", "\nExample:\n  kvorum member list -c 127.0.0.1:6379");
   addServerOptions(member.command("list"))
     .description("List the members of the cluster")
@@ -55,7 +54,6 @@ Example:
 
 export function addTransferCommand(program: Command): void {
   addServerOptions(program.command("transfer [id]"))
-    .description("Transfer leadership to another voter, before the leader is stopped")
     .addHelpText(
       "after",
       "\nWithout an ID, the most up-to-date voter is chosen.\n\nExample:\n  kvorum transfer n2",

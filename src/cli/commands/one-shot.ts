@@ -1,22 +1,19 @@
 import { type Command, Option } from "commander";
 import { UsageError } from "../../base/errors.ts";
 import { blocks, isAboutKeys } from "../../client/api/call.ts";
-import { commandNamed } from "../../protocol/commands/table.ts";
+import { commandNamed } from "../../protocol/commands/named.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
-import { callCluster, openClient } from "../../remote/cluster-client.ts";
 import { explainDenial } from "../../remote/connection-errors.ts";
 import { visible } from "../../remote/escape.ts";
-import { dial } from "../../remote/server-connection.ts";
+import { callClusterOnce } from "../../remote/single-call.ts";
 import type { Target } from "../../remote/target.ts";
 import { ReportedError } from "../failure.ts";
 import { type Printer, printAll, printer, write } from "../print/output.ts";
 import { isStreamCommand, refuseUnsupported } from "../shell/stream-commands.ts";
-import { Streams } from "../shell/streams.ts";
 import { addTargetOptions, targetOf } from "../target.ts";
 
 interface OneShot {
   readonly name: string;
-  readonly summary: string;
   readonly args: string;
   /** The example shown in the help text, without the leading "kvorum". */
   readonly example: string;
@@ -27,63 +24,31 @@ interface OneShot {
  * sent with `kvorum call`.
  */
 const oneShots: readonly OneShot[] = [
-  { name: "get", summary: "Print the value of a key", args: "<key>", example: "get greeting" },
-  {
-    name: "set",
-    summary: "Set the value of a key",
-    args: "<key> <value> [options...]",
-    example: "set greeting 'hello world' EX 60",
-  },
-  { name: "del", summary: "Delete keys", args: "<key...>", example: "del greeting counter" },
-  {
-    name: "exists",
-    summary: "Count how many of the keys exist",
-    args: "<key...>",
-    example: "exists greeting",
-  },
-  { name: "incr", summary: "Add one to the integer in a key", args: "<key>", example: "incr counter" },
-  {
-    name: "expire",
-    summary: "Set the TTL of a key in seconds",
-    args: "<key> <seconds> [options...]",
-    example: "expire greeting 60",
-  },
-  {
-    name: "ttl",
-    summary: "Print the remaining TTL of a key in seconds",
-    args: "<key>",
-    example: "ttl greeting",
-  },
-  {
-    name: "keys",
-    summary: "List the keys that match a pattern",
-    args: "<pattern>",
-    example: "keys 'user:*'",
-  },
-  { name: "ping", summary: "Check that a server replies", args: "[message]", example: "ping" },
-  {
-    name: "info",
-    summary: "Print the state and statistics of a server",
-    args: "[section...]",
-    example: "info memory",
-  },
+  { name: "get", args: "<key>", example: "get greeting" },
+  { name: "set", args: "<key> <value> [options...]", example: "set greeting 'hello world' EX 60" },
+  { name: "del", args: "<key...>", example: "del greeting counter" },
+  { name: "exists", args: "<key...>", example: "exists greeting" },
+  { name: "incr", args: "<key>", example: "incr counter" },
+  { name: "expire", args: "<key> <seconds> [options...]", example: "expire greeting 60" },
+  { name: "ttl", args: "<key>", example: "ttl greeting" },
+  { name: "keys", args: "<pattern>", example: "keys 'user:*'" },
+  { name: "ping", args: "[message]", example: "ping" },
+  { name: "info", args: "[section...]", example: "info memory" },
 ];
 
-export function addOneShotCommands(program: Command): void {
-  for (const { name, summary, args, example } of oneShots) {
-    const row = commandNamed(name);
-    const command = program.command(`${name} ${args}`).description(summary);
-    const syntax =
-      row === undefined ? "" : `\nAs in Redis: ${`${name.toUpperCase()} ${row.syntax}`.trim()}\n`;
-    addOneShotOptions(command)
-      .addHelpText("after", `${syntax}\nExample:\n  kvorum ${example}`)
-      .action(async (...given: unknown[]) => {
-        const words = given.slice(0, command.registeredArguments.length).flat() as (string | undefined)[];
-        await callOnce([name, ...words.filter((word) => word !== undefined)], command.opts());
-      });
-  }
+export function addOneShotCommand(program: Command, _addOptions: unknown, name: string): void {
+  const { args, example } = oneShots.find((one) => one.name === name)!;
+  const syntax = `${name.toUpperCase()} ${commandNamed(name)!.syntax}`.trim();
+  const command = addOneShotOptions(program.command(`${name} ${args}`))
+    .addHelpText("after", `\nAs in Redis: ${syntax}\n\nExample:\n  kvorum ${example}`)
+    .action((): Promise<void> => {
+      const words = command.processedArgs.flat().filter((word) => word !== undefined);
+      return callOnce([name, ...words], command.opts());
+    });
+}
+
+export function addCallCommand(program: Command): void {
   addOneShotOptions(program.command("call <command> [args...]"))
-    .description("Send any command to a server and print its reply")
     .addHelpText("after", "\nExamples:\n  kvorum call CONFIG GET maxmemory\n  kvorum call SUBSCRIBE news")
     .action((name: string, args: string[], options: Record<string, unknown>) =>
       callOnce([name, ...args], options),
@@ -114,7 +79,7 @@ export async function callOnce(
   refuseUnsupported(bytes);
   const target = targetOf(options);
   const timeoutMs = timeoutMsOf(options.timeout);
-  const ask = isAboutKeys(words) && !blocks(words) ? askCluster : askServer;
+  const ask = isAboutKeys(words) && !blocks(words) ? callClusterOnce : askServer;
   const print = printer(options.json === true);
   const reply = await (isStreamCommand(bytes) ? stream(target, bytes, print) : ask(target, words, timeoutMs));
   if (reply === undefined) return;
@@ -123,18 +88,8 @@ export async function callOnce(
   throw new ReportedError(reply.message);
 }
 
-async function askCluster(target: Target, words: readonly string[], timeoutMs: number): Promise<Reply> {
-  // Read from the leader, which has just responded. Another node might hang, and that takes seconds to
-  // detect.
-  const client = await openClient(target, { timeoutMs, readFrom: "leader" });
-  try {
-    return await callCluster(client, words);
-  } finally {
-    await client.close();
-  }
-}
-
 async function askServer(target: Target, words: readonly string[], timeoutMs: number): Promise<Reply> {
+  const { dial } = await import("../../remote/server-connection.ts");
   const line = await dial(target, { callMs: timeoutMs });
   try {
     return await line.call(words);
@@ -149,8 +104,10 @@ async function stream(
   words: readonly Buffer[],
   print: Printer,
 ): Promise<ReplyError | undefined> {
+  const { dial } = await import("../../remote/server-connection.ts");
   const line = await dial(target, { callMs: 0 });
   await line.close();
+  const { Streams } = await import("../shell/streams.ts");
   const streams = new Streams((messages) => printAll(print, messages));
   const error = await streams.send(line.address, target, words);
   await streams.ended();

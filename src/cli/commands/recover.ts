@@ -15,7 +15,6 @@ import { progressBar } from "../print/progress.ts";
 export function addRecoverCommand(program: Command): void {
   program
     .command("recover")
-    .description("Disaster recovery: make a surviving voter or learner the only voter of a new cluster")
     .addOption(
       new Option("--data <DIR>", "the data directory of the survivor, which must be stopped")
         .env("KVORUM_DATA")

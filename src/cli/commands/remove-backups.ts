@@ -11,7 +11,6 @@ import { printNotes, write } from "../print/output.ts";
 export function addRemoveBackupsCommand(program: Command): void {
   program
     .command("remove-backups <directory>")
-    .description("Delete the scheduled backups and the archived log of a former cluster")
     .option("--cluster-id <ID>", "the full ID of the cluster; without it, the error lists the clusters")
     .option("--force", "also delete a cluster that has recent files, or the newest ones")
     .option("--yes", "do not ask for confirmation")

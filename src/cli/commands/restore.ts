@@ -31,7 +31,6 @@ import { type PointOptions, recoveryPointOf, replaySource } from "./restore-poin
 export function addRestoreCommand(program: Command): void {
   program
     .command("restore <source>")
-    .description("Restore a backup, or the state at an earlier time, as the first node of a new cluster")
     .addOption(
       new Option("--data <DIR>", "the data directory, which must be empty or not exist")
         .env("KVORUM_DATA")

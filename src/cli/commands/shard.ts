@@ -15,10 +15,7 @@ import { addServerOptions, targetOf } from "../target.ts";
 type Options = Readonly<Record<string, unknown>>;
 
 export function addShardCommand(program: Command): void {
-  const shard = program
-    .command("shard")
-    .description("List, split, merge or rebalance the shards of a cluster")
-    .addHelpText("after", "\nExample:\n  kvorum shard split");
+  const shard = program.command("shard").addHelpText("after", "\nExample:\n  kvorum shard split");
   const subcommand = (usage: string, description: string, help: string): Command =>
     addServerOptions(shard.command(usage))
       .description(description)

@@ -18,7 +18,6 @@ import { write } from "../print/output.ts";
 export function addSkipCommand(program: Command): void {
   program
     .command("skip")
-    .description("Make a stopped member skip a logged command that crashes it")
     .addOption(
       new Option("--data <DIR>", "the data directory of the member, which must be stopped")
         .env("KVORUM_DATA")

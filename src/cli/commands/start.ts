@@ -13,10 +13,7 @@ import { advancedHeading } from "../help.ts";
 import { banner, ownCommand, printBanner } from "../print/banner.ts";
 import { colorsFor, ignoreOutputErrors } from "../print/output.ts";
 
-/**
- * Registers `kvorum start`. `addOptions` adds a flag for each setting, but only when this command is being
- * run.
- */
+/** Registers `kvorum start`. `addOptions` adds a flag for each setting. */
 export function addStartCommand(program: Command, addOptions: (command: Command) => Command): void {
   addOptions(program.command("start"))
     .optionsGroup(advancedHeading)
@@ -46,7 +43,6 @@ export function addStartCommand(program: Command, addOptions: (command: Command)
       ).env("KVORUM_REMOVED_EXIT_CODE"),
     )
     .usage("[FILE] [options]")
-    .description("Run one node, or with --shards this machine's member of each shard")
     .addHelpText(
       "after",
       "\nExamples:\n  kvorum start --data ./data/n1\n  kvorum start --memory --listen 127.0.0.1:7000\n  kvorum start --shards 4\n  kvorum start redis.conf --port 7000\n\nDurations also accept a unit, as in 1m. For complete configurations, see docs/operations/production.md.",

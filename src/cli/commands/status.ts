@@ -15,7 +15,6 @@ import { addServerOptions, targetOf } from "../target.ts";
 
 export function addStatusCommand(program: Command): void {
   addServerOptions(program.command("status"))
-    .description("Show the members of a cluster: roles, term, indexes, lag, disk, versions and problems")
     .option("--json", "print as JSON")
     .option("--watch", "refresh every second, until Ctrl-C")
     .addOption(

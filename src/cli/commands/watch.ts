@@ -7,7 +7,6 @@ import { addTargetOptions, targetOf } from "../target.ts";
 
 export function addWatchCommand(program: Command): void {
   addTargetOptions(program.command("watch <prefix>"))
-    .description("Print every change to the keys with a prefix, until Ctrl-C")
     .option("--initial", "print the existing keys first")
     .option("--json", "print each change as a line of JSON")
     .addHelpText("after", "\nExample:\n  kvorum watch flags/ --initial")

@@ -1,5 +1,5 @@
 import { ConnectionError } from "../../client/errors.ts";
-import { commandNamed } from "../../protocol/commands/table.ts";
+import { commandNamed } from "../../protocol/commands/named.ts";
 import { upper } from "./words.ts";
 
 /** Whether a command starts or changes a stream of messages: MONITOR, SUBSCRIBE, UNSUBSCRIBE and their variants. */

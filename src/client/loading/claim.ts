@@ -1,4 +1,3 @@
-import { randomUUID } from "node:crypto";
 import { limits } from "../../base/limits.ts";
 import type { Key, SetConditions } from "../api/commands.ts";
 import * as commands from "../api/commands.ts";
@@ -16,7 +15,7 @@ import type { Coordinator } from "../coordination/keys.ts";
 export class LoadClaim {
   readonly key: Key;
   readonly #client: Coordinator;
-  readonly #holder: string = randomUUID();
+  readonly #holder: string = process.getBuiltinModule("node:crypto").randomUUID();
   #generation: string = this.#holder;
 
   constructor(client: Coordinator, valueKey: Key) {

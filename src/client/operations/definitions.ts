@@ -1,6 +1,6 @@
 import { isUint8Array } from "node:util/types";
 import type { Command as Row } from "../../protocol/commands/definition.ts";
-import { commandNamed } from "../../protocol/commands/table.ts";
+import { commandNamed } from "../../protocol/commands/named.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
 
 /**

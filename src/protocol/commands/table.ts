@@ -1,29 +1,22 @@
 import { assert } from "../../base/assert.ts";
 import { type Arguments, lower } from "../arguments.ts";
 import { toCommand } from "./command.ts";
-import type { Command, CommandDefinition } from "./definition.ts";
+import type { Command } from "./definition.ts";
 import { commandDefinitions } from "./definitions.ts";
+import { commandNamed } from "./named.ts";
 import { resolvePrefixes } from "./prefixes.ts";
 
-/** The fields that a subcommand takes from its parent, unless it states them. */
-const inheritedFields = [
-  "categories",
-  "parsesSubcommand",
-  "needsUsers",
-  "ignoresReadLease",
-  "isEtcdRequest",
-] as const;
-
-/** All commands by id. Subcommands follow their parents. */
-export const commands: readonly Command[] = buildTable(commandDefinitions);
+export { commandNamed };
 
 /** All commands except subcommands, in definition order. */
-export const topLevelCommands: readonly Command[] = commands.filter((c) => !c.fullName.includes("|"));
+export const topLevelCommands: readonly Command[] = commandDefinitions.map(({ name }) => commandNamed(name)!);
+
+/** All commands by id. Subcommands follow their parents. */
+export const commands: readonly Command[] = topLevelCommands.flatMap((top) => [top, ...top.children]);
 
 /** The command that executes a transaction: EXEC. */
 export const execCommand: Command = commands.find(({ insideMulti }) => insideMulti === "commit")!;
 
-const byFullName: ReadonlyMap<string, Command> = new Map(commands.map((c) => [c.fullName, c]));
 const slotCount = 1024;
 const slots: readonly (Command | undefined)[] = buildSlots();
 
@@ -126,29 +119,9 @@ const readVariants: readonly (ReadVariant | undefined)[] = commands.map((command
   return { command: routed(command, "read"), storeOptions: words };
 });
 
-/** Finds a command by its full name in lower case: "get", "config|get". */
-export function commandNamed(fullName: string): Command | undefined {
-  return byFullName.get(fullName);
-}
-
 /** Whether a command accepts `count` arguments, including its name. */
 export function arityFits(command: Pick<Command, "arity">, count: number): boolean {
   return command.arity >= 0 ? count === command.arity : count >= -command.arity;
-}
-
-function buildTable(defs: readonly CommandDefinition[]): Command[] {
-  const table: Command[] = [];
-  for (const def of defs) {
-    const children: Command[] = [];
-    table.push(toCommand(def, table.length, def.name, children));
-    const inherited = Object.fromEntries(inheritedFields.map((field) => [field, def[field]]));
-    for (const sub of def.subcommands ?? []) {
-      const child = toCommand({ ...inherited, ...sub }, table.length, `${def.name}|${sub.name}`, []);
-      children.push(child);
-      table.push(child);
-    }
-  }
-  return table;
 }
 
 function buildSlots(): (Command | undefined)[] {
