@@ -36,6 +36,8 @@ export async function download(
     const due = Math.min(limits.backupDownloadBytes, bytes - written);
     if (!Buffer.isBuffer(piece) || piece.length !== due) throw unexpected(line);
     await writeTo(file, [piece], written);
+    // V8 would free the chunks only after tens of MiB, for which the container of a full node has no room.
+    if (piece.buffer.byteLength === due) (piece.buffer as ArrayBuffer).transfer(0);
     written += due;
     progress.update(written, bytes);
   }

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { memoryOf } from "../../bench/measure/memory.ts";
+import { memoryOf, privatePeakBytes } from "../../bench/measure/memory.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
+import { runReported } from "../cli/run-reported.ts";
 import { Cluster } from "../support/cluster.ts";
 import { requireRight } from "../support/programs.ts";
 import { until, workloadTimeoutMs } from "../support/until.ts";
@@ -75,6 +76,15 @@ test("members stay within their memory limit through writes, snapshots and joins
   assert.ok(capacity < countMax, "writes are rejected");
   assert.ok(capacity > 0, "some writes are accepted");
   measure(`filling with ${capacity} keys`);
+
+  for (const args of [["status"], ["backup", "full.kvorum"]]) {
+    const { code, stderr, status } = await runReported([...args, "-c", cluster.clientsOf(leader)]);
+    assert.equal(code, 0, stderr);
+    const parts = [memoryOf(pids.get(leader)!).peakBytes, privatePeakBytes(status)];
+    const [nodeMiB, commandMiB] = parts.map((bytes) => Math.round(bytes / 2 ** 20)) as [number, number];
+    t.diagnostic(`peak MiB of the full leader and kvorum ${args[0]}: ${nodeMiB} + ${commandMiB}`);
+    if (nodeMiB + commandMiB >= limitMiB) exceeded.push(`running kvorum ${args[0]} in the same container`);
+  }
 
   // A full store rejects overwrites too, so this phase leaves some memory free.
   await clear(leader);
