@@ -27,6 +27,7 @@ for (const [signal, code] of [
       import { Script } from "node:vm";
       const run = Script.prototype.runInThisContext;
       Script.prototype.runInThisContext = function () {
+        Script.prototype.runInThisContext = run;
         process.kill(1, "${signal}");
         return run.call(this);
       };`);
