@@ -184,6 +184,39 @@ test("short queries share a log entry with the writes of their pipeline, and lon
   assert.deepEqual([await entriesFor("fox", 1), await entriesFor("dog", 2_099)], [1, 5]);
 });
 
+test("only short aggregations and lists of tags share a log entry with their pipeline", async () => {
+  await using scene = await Scene.start("n1");
+  const run = scene.cluster.nodes.get("n1")!;
+  const client = run.client();
+  await scene.write(..."FT.CREATE g PREFIX 1 g: SCHEMA few TAG many TAG".split(" "));
+  await scene.write(
+    "EVAL",
+    "for i = 1, 2100 do redis.call('HSET', 'g:' .. i, 'few', 'a', 'many', i) end",
+    "0",
+  );
+  await client.call("FT.TAGVALS", "g", "few");
+  let keys = 0;
+  /** Each write adds a document with new tags, which the reply after it must include. */
+  const entriesFor = async (query: string): Promise<number> => {
+    const before = run.durable.replica.status!.applyIndex;
+    const pairs = Array.from({ length: 5 }, async () => {
+      const tag = `new${keys++}`;
+      void client.call("HSET", `g:${tag}`, "few", tag, "many", tag);
+      assert.ok((await client.call(...query.split(" "))).includes(`\n${tag}\r`), query);
+    });
+    await Promise.all(pairs);
+    return run.durable.replica.status!.applyIndex - before;
+  };
+  for (const [query, entries] of [
+    ["FT.AGGREGATE g @few:{new*} GROUPBY 1 @few", 1],
+    ["FT.AGGREGATE g @few:{new*} GROUPBY 1 @few WITHCURSOR", 1],
+    ["FT.AGGREGATE g * GROUPBY 1 @few", 5],
+    ["FT.TAGVALS g few", 1],
+    ["FT.TAGVALS g many", 5],
+  ] as const)
+    assert.equal(await entriesFor(query), entries, query);
+});
+
 test("a query does not delay log entries for a build that its pipeline starts", async () => {
   await using scene = await Scene.start("n1");
   const run = scene.cluster.nodes.get("n1")!;

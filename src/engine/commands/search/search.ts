@@ -1,13 +1,8 @@
-import { KvorumError } from "../../../base/errors.ts";
 import { limits } from "../../../base/limits.ts";
-import { Meter } from "../../../base/meter.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
-import { SearchError } from "../../../search/errors.ts";
 import type { Context, Steps } from "../../../search/evaluation/context.ts";
 import { evaluate } from "../../../search/evaluation/evaluate.ts";
-import { Planner } from "../../../search/evaluation/plan.ts";
-import { unscored } from "../../../search/evaluation/scores.ts";
 import type { Request } from "../../../search/query.ts";
 import { writeInfo } from "../../../search/replies/info.ts";
 import { writeResults } from "../../../search/replies/results.ts";
@@ -21,7 +16,8 @@ import { isIndexed } from "../../indexes/key-documents.ts";
 import type { State } from "../../state/state.ts";
 import { introducedIn } from "../../version.ts";
 import { runAggregation } from "./aggregate.ts";
-import { requireIndex, wordsAfterName } from "./handler.ts";
+import { requireIndex } from "./handler.ts";
+import { isLongAggregation, isLongSearch, isLongTagList } from "./long-queries.ts";
 import { runQuery } from "./query.ts";
 import { tagValues } from "./tag-values.ts";
 
@@ -29,30 +25,16 @@ const read = { since: introducedIn.searchIndexes, allocates: "none", event: "non
 
 /** The commands that read the content of an index. It is not replicated, so no transaction or script may contain them. */
 export const searchCommands: EngineCommands = {
-  "ft.aggregate": { ...read, since: introducedIn.aggregations, isLong: true, run: runAggregation },
+  "ft.aggregate": {
+    ...read,
+    since: introducedIn.aggregations,
+    isLongRequest: isLongAggregation,
+    run: runAggregation,
+  },
   "ft.search": { ...read, isLongRequest: isLongSearch, run: search },
-  "ft.tagvals": { ...read, since: introducedIn.indexChanges, isLong: true, run: tagValues },
+  "ft.tagvals": { ...read, since: introducedIn.indexChanges, isLongRequest: isLongTagList, run: tagValues },
   "ft.info": { ...read, isLongRequest: isUnbuilt, run: info },
 };
-
-/** Predicts from the number of candidates whether a query needs more than a few slices. */
-function isLongSearch({ indexes }: State, args: Arguments): boolean {
-  const index = indexes.findBuilt(args.text(1));
-  if (index === undefined || args.to - args.from > shortQueryBytesMax) return true;
-  const reader = index.reader();
-  if (reader.documentCount <= shortCandidatesMax) return false;
-  try {
-    const { query } = parseRequest(wordsAfterName({ args }), index.schema);
-    const context: Context = { index: reader, meter: new Meter(), hold() {}, isDue: () => false };
-    const estimate = new Planner(context, index.schema, unscored)
-      .conditionOf(query)
-      .estimate(shortCandidatesMax);
-    return estimate.next().value! > shortCandidatesMax;
-  } catch (error) {
-    if (error instanceof SearchError || error instanceof KvorumError) return false;
-    throw error;
-  }
-}
 
 function isUnbuilt({ indexes }: State, args: Arguments): boolean {
   return indexes.findBuilt(args.text(1)) === undefined;
@@ -109,8 +91,3 @@ function info(x: Execution): void {
     },
   });
 }
-
-/** The size up to which a query is parsed for a prediction. It allows a vector of 3,072 dimensions. */
-const shortQueryBytesMax = 16_384;
-/** Testing this many documents takes a few milliseconds. */
-const shortCandidatesMax = 2_000;

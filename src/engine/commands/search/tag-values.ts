@@ -8,10 +8,10 @@ import { runQuery } from "./query.ts";
 
 /** Executes FT.TAGVALS. */
 export function tagValues(x: Execution): void {
-  runQuery(x, findField, writeTags);
+  runQuery(x, findTagField, writeTags);
 }
 
-function findField([name]: readonly string[], { fields }: Schema): TagField {
+export function findTagField([name]: readonly string[], { fields }: Schema): TagField {
   const field = fields.find((each) => each.name === name);
   if (field === undefined) throw new SearchError("No such field");
   if (field.type !== "TAG") throw new SearchError("Not a tag field");
