@@ -2,7 +2,7 @@
  * The limits on in-flight writes and bytes. They are below the cluster client's own limits, and high enough
  * to keep the cluster busy.
  */
-const writesMax = 4_096;
+const writesMax = 8_192;
 const bytesMax = 16_777_216; // 16 MiB
 
 /**

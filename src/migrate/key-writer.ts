@@ -29,7 +29,7 @@ export interface Destination {
   /** The expiry time in Unix milliseconds, or 0 for no TTL. */
   readonly deadline: number;
   /** Called once: with "" after the value has been written, or with the error message if that failed. */
-  readonly done: (problem: string) => void;
+  readonly done: (problem: string, to: Destination) => void;
   /** Adds the write of a whole value to a batch. If absent, each value is written separately. */
   readonly batch?: ((write: KeyWrite) => void) | undefined;
 }
@@ -128,10 +128,10 @@ export class KeyWriter implements ValueSink {
   }
 
   end(): void {
-    if (this.#string !== undefined) this.#writeWhole("SET", this.#string);
+    if (this.#string !== undefined) this.#writeWhole(new WholeWrite("SET", this.#to, this.#string));
     // A collection that is read in pages may have been emptied before the first page was read.
     else if (this.#staging === undefined && this.#ends.length > 0)
-      this.#writeWhole("RESTORE", this.#payload());
+      this.#writeWhole(new WholeWrite("RESTORE", this.#to, this.#payload()));
     else {
       this.#sendPart();
       this.#finish();
@@ -160,10 +160,17 @@ export class KeyWriter implements ValueSink {
 
   /** Unlike JSON.SET, RESTORE replaces a value of any type and sets the TTL in the same step. */
   document(text: Buffer, from: number, to: number): void {
-    const { ask, key } = this.#to;
     const payload = encodeDump(9, (value) => value.document(text, from, to));
     const change = hasRoundedNumber(text.subarray(from, to)) ? roundedNumber : "";
-    this.#writeWhole("RESTORE", payload, change, (problem) => documentProblem(ask, key, problem));
+    const own = this.#to;
+    const done = (problem: string): void => {
+      const explained = problem === "" ? Promise.resolve(change) : documentProblem(own.ask, own.key, problem);
+      this.#inFlight.add(
+        0,
+        explained.then((text) => own.done(text, own)),
+      );
+    };
+    this.#writeWhole(new WholeWrite("RESTORE", { ...own, done }, payload));
   }
 
   filter(filter: BloomFilter): void {
@@ -234,25 +241,9 @@ export class KeyWriter implements ValueSink {
     this.#append(commands);
   }
 
-  /** Writes a value with one command, and reports the result: `change` on success, or the error after `explain`. */
-  #writeWhole(
-    command: KeyWrite["command"],
-    value: Buffer,
-    change: string = "",
-    explain?: (problem: string) => Promise<string>,
-  ): void {
-    const to = this.#to;
-    const settle: KeyWrite["settle"] = (isWritten) =>
-      isWritten
-        ? to.done(change)
-        : to
-            .ask(wordsOf(command, to, value))
-            .then((reply) =>
-              reply instanceof ReplyError ? (explain?.(reply.message) ?? reply.message) : change,
-            )
-            .then(to.done);
-    if (to.batch === undefined) this.#inFlight.add(value.length, Promise.try(settle, false));
-    else to.batch({ command, key: to.key, value, deadline: to.deadline, settle });
+  #writeWhole(write: WholeWrite): void {
+    if (this.#to.batch !== undefined) this.#to.batch(write);
+    else this.#inFlight.add(write.value.length, Promise.resolve(write.settle(false)));
   }
 
   /** Queues the RESTORE of a whole value. */
@@ -292,15 +283,18 @@ export class KeyWriter implements ValueSink {
 
   /** Commits or discards the staging key, and reports the result, which `explain` may change. */
   #finish(explain: (problem: string) => string | Promise<string> = (problem) => problem): void {
-    const [staging, { deadline, done }] = [this.#staging, this.#to];
+    const [staging, to] = [this.#staging, this.#to];
     if (staging !== undefined) {
-      this.#queue([() => staging.commit(deadline)]);
+      this.#queue([() => staging.commit(to.deadline)]);
       const writes = this.#writes;
       this.#writes = writes.finally(async () => {
         if ((await writes.catch(() => undefined)) !== "") await staging.discard();
       });
     }
-    this.#inFlight.add(this.#memory, this.#writes.then(explain).then(done));
+    this.#inFlight.add(
+      this.#memory,
+      this.#writes.then(explain).then((problem) => to.done(problem, to)),
+    );
   }
 
   #payload(): Buffer {
@@ -338,6 +332,32 @@ export class KeyWriter implements ValueSink {
 }
 
 type Words = readonly (string | number | Buffer)[];
+
+/** The write of a value that takes one command. It is a class because closures for each key would double the garbage. */
+class WholeWrite implements KeyWrite {
+  readonly command: KeyWrite["command"];
+  readonly key: Buffer;
+  readonly value: Buffer;
+  readonly deadline: number;
+  readonly #to: Destination;
+
+  constructor(command: KeyWrite["command"], to: Destination, value: Buffer) {
+    this.command = command;
+    this.key = to.key;
+    this.value = value;
+    this.deadline = to.deadline;
+    this.#to = to;
+  }
+
+  settle(isWritten: boolean): Promise<void> | void {
+    return isWritten ? this.#to.done("", this.#to) : this.#writeAlone();
+  }
+
+  async #writeAlone(): Promise<void> {
+    const reply = await this.#to.ask(wordsOf(this.command, this.#to, this.value));
+    this.#to.done(reply instanceof ReplyError ? reply.message : "", this.#to);
+  }
+}
 
 function wordsOf(command: KeyWrite["command"], { key, deadline }: Destination, value: Buffer): Words {
   if (command === "SET") return ["SET", key, value, ...(deadline === 0 ? [] : ["PXAT", deadline])];

@@ -111,7 +111,8 @@ export class RdbReader {
         yield* readCode(input, type, metadata, sink);
         continue;
       }
-      yield* readText(input, input.first);
+      while (!input.hasTexts(1)) yield;
+      input.text(input.first);
       const { bytes, from, to } = input.first;
       const isOmitted = omits(bytes, from, to);
       if (!isOmitted) sink.key(metadata, bytes, from, to);

@@ -28,11 +28,14 @@ export function* readValue(input: RdbInput, type: number, sink: ValueSink): Step
   }
   switch (type) {
     case types.string:
-      if (yield* skipLongText(input)) {
+      while (input.textLength() < 0) yield;
+      if (input.textLength() > input.stringBytesMax) {
+        yield* skipLongText(input);
         sink.unknown(`a string of more than ${input.stringBytesMax} bytes`);
         return 1;
       }
-      yield* readText(input, input.first);
+      while (!input.hasTexts(1)) yield;
+      input.text(input.first);
       sink.begin("string", 1, false);
       sink.item(input.first.bytes, input.first.from, input.first.to);
       sink.end();

@@ -35,17 +35,16 @@ for (const redirect of ["forward", "moved"])
   test(`many small keys reach their shards with redirect ${redirect}`, { skip: redis.skip }, async () => {
     await using source = await startRedis();
     const client = await RawClient.connect(source.port);
-    await client.call("EVAL", "for i = 1, 12000 do redis.call('SET', i, i) end", 0);
+    await client.call("EVAL", "for i = 1, 16000 do redis.call('SET', i, i) end", 0);
     client.socket.destroy();
     await using cluster = await startShards(redirect);
     const url = `redis://127.0.0.1:${source.port}`;
-    assert.match(outputOf(await runAt(cluster, "n1.1", "import", url)), /^copied 12000 keys/);
-    assert.match(outputOf(await runAt(cluster, "n1", "import", url, "--verify")), /^12000 keys are the same/);
-    // Only batches use SET. With `redirect moved` there are none, because their keys would need the same slot.
-    const batches = /cmdstat_set:calls=(\d+)/.exec(
-      String(await callAt(cluster, "n1", "INFO", "commandstats")),
-    );
-    assert.equal(Number(batches?.[1] ?? 0) > 0, redirect === "forward");
+    assert.match(outputOf(await runAt(cluster, "n1.1", "import", url)), /^copied 16000 keys/);
+    assert.match(outputOf(await runAt(cluster, "n1", "import", url, "--verify")), /^16000 keys are the same/);
+    // Each shard has about 8,000 keys. With `redirect moved`, the keys of a batch would need the same slot.
+    const stats = String(await callAt(cluster, "n1", "INFO", "commandstats"));
+    const writes = Number(/cmdstat_session\|id:calls=(\d+)/.exec(stats)?.[1]);
+    assert.equal(writes < 7_000, redirect === "forward", `${writes} writes`);
   });
 
 for (const redirect of ["forward", "moved"])

@@ -8,7 +8,7 @@ import { checkDatabase } from "../databases.ts";
 import { Fingerprint, hashOfName } from "../fingerprint.ts";
 import type { InFlightWrites } from "../in-flight-writes.ts";
 import { type Group, valueBytesMax } from "../key-pages.ts";
-import { copyOf, KeyWriter, type WriterOptions } from "../key-writer.ts";
+import { copyOf, type Destination, KeyWriter, type WriterOptions } from "../key-writer.ts";
 import type { WriteBatches } from "../redis/write-batches.ts";
 import type { ImportReport } from "../report.ts";
 import type { SourceParts } from "../source.ts";
@@ -46,6 +46,9 @@ export class FileCheck implements FileSink {
   skipped(): void {}
 }
 
+/** What the destinations of all keys in one database share. */
+type Database = Omit<Destination, "key" | "deadline"> & { readonly db: number };
+
 /** Writes the keys of a file to a store, and collects its function libraries and search indexes. */
 export class FileCopy extends KeyWriter implements FileSink {
   readonly libraries: Buffer[] = [];
@@ -54,6 +57,7 @@ export class FileCopy extends KeyWriter implements FileSink {
   readonly #call: Call;
   readonly #report: ImportReport;
   readonly #batches: WriteBatches | undefined;
+  #database: Database | undefined;
 
   constructor(
     call: Call,
@@ -68,22 +72,24 @@ export class FileCopy extends KeyWriter implements FileSink {
   }
 
   key({ db, deadline }: Readonly<KeyMetadata>, bytes: Buffer, from: number, to: number): void {
+    if (db !== this.#database?.db) this.#database = this.#open(db);
+    const { ask, batch, done } = this.#database;
+    this.setDestination({ ask, batch, done, key: copyOf(bytes, from, to), deadline });
+  }
+
+  #open(db: number): Database {
     checkDatabase(db);
-    const report = this.#report;
-    const batches = this.#batches;
-    const key = copyOf(bytes, from, to);
-    const isOver = hasPassed(deadline);
-    this.setDestination({
+    const [report, batches] = [this.#report, this.#batches];
+    return {
+      db,
       ask: (words) => this.#call(db, words),
       batch: batches && ((write) => batches.add(db, write)),
-      key,
-      deadline,
-      done: (problem) => {
+      done: (problem, { key, deadline }) => {
         if (problem !== "") report.add(problem, db, key);
-        else if (isOver) report.expired++;
+        else if (hasPassed(deadline)) report.expired++;
         else report.copied++;
       },
-    });
+    };
   }
 
   aux(name: string, value: string): void {

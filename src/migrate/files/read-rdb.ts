@@ -7,7 +7,7 @@ import type { FileSink } from "../../rdb/file.ts";
 import { RdbReader } from "../../rdb/read-file.ts";
 
 /** The number of bytes per file read. */
-const readBytes = 65_536; // 64 KiB
+const readBytes = 262_144; // 256 KiB
 
 /**
  * Streams an RDB file into `sink`. Awaits `onPiece` after each chunk, which lets the caller apply

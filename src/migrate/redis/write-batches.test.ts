@@ -75,8 +75,8 @@ test("batches replace values and TTLs of any type in each database", async (t) =
 test("a batch is one write, and is limited in keys and in bytes", async (t) => {
   const [admin, user] = await start(t);
   const { mock } = t.mock.method(user, "call");
-  await write(user, numbered(1_000));
-  assert.deepEqual([mock.callCount(), await admin.size(0)], [2, 1_000]);
+  await write(user, numbered(2_000));
+  assert.deepEqual([mock.callCount(), await admin.size(0)], [2, 2_000]);
   using _limits = lowerLimits({ importPartBytes: 20 });
   await write(user, numbered(10));
   assert.equal(mock.callCount(), 4);
@@ -96,7 +96,7 @@ test("a key that fails or is too large is returned, and keeps its old value", as
   assert.equal(String(await admin.ask(0, ["MGET", "corrupt", "large", "last"])), "old,old,old");
 });
 
-for (const rules of ["~* +@all -eval", "~* +@all -set", "~other:* +@all"])
+for (const rules of ["~* +@all -eval", "~* +@all -set -mset", "~other:* +@all"])
   test(`all keys are returned, and no more batches are sent, with the rules ${rules}`, async (t) => {
     const [admin, user] = await start(t, rules);
     const [batches, left] = await write(user, numbered(20));

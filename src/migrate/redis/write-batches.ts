@@ -28,7 +28,7 @@ interface Batch {
 }
 
 /** The limits of a batch, which keep the destination busy for a few milliseconds at most. */
-const keysMax = { SET: 512, RESTORE: 128 } as const;
+const keysMax = { SET: 1_024, RESTORE: 128 } as const;
 const payloadBytesMax = 16_384; // 16 KiB
 /** Longer values are written separately, which saves copying them into the script. */
 const valueBytesMax = { SET: 16_384, RESTORE: 4_096 } as const;
@@ -64,7 +64,7 @@ export class WriteBatches {
   add(db: number, write: KeyWrite): void {
     const { command, key, value } = write;
     if (!this.accepts(command, value.length)) {
-      this.#inFlight.add(value.length, Promise.try(write.settle, false));
+      this.#inFlight.add(value.length, Promise.resolve(write.settle(false)));
       return;
     }
     const group = this.#groupOf(db, write);
@@ -103,7 +103,7 @@ export class WriteBatches {
     const failed = new Set(writes.length === 1 ? [0] : await this.#send(batch));
     const retries: Promise<void>[] = [];
     for (let i = 0; i < writes.length; i++) {
-      const retry = writes[i]!.settle(!failed.has(i));
+      const retry = writes[i]!.settle(failed.size === 0 || !failed.has(i));
       if (retry !== undefined) retries.push(retry);
     }
     await Promise.all(retries);
