@@ -5,6 +5,7 @@ import { Cluster, type ClusterKind } from "../peers/cluster.ts";
 import { etcdVoters } from "../peers/etcd-cluster.ts";
 import { kvorumForEtcd, kvorumLearners, kvorumVoters, withProgram } from "../peers/kvorum-cluster.ts";
 import { redisReplicas } from "../peers/redis-replicas.ts";
+import type { SlowDisk } from "../peers/slow-disk/slow-disk.ts";
 import { isInstalled } from "../programs.ts";
 import type { Bench } from "../row.ts";
 
@@ -12,8 +13,9 @@ import type { Bench } from "../row.ts";
 const members = 3;
 
 /** Starts three voters from this checkout. */
-export async function startVoters(bench: Bench): Promise<Cluster> {
-  return startCluster(bench, unlessBare(bench, kvorumVoters));
+export async function startVoters(bench: Bench, disk?: SlowDisk): Promise<Cluster> {
+  const kind = unlessBare(bench, kvorumVoters);
+  return startCluster(bench, disk?.under(kind) ?? kind);
 }
 
 /** Starts three kvorum voters that also serve etcd clients. */
@@ -42,12 +44,12 @@ export async function startReplicas(bench: Bench): Promise<Cluster> {
  * Starts three etcd members. Returns undefined if etcd is not installed, in which case only kvorum is
  * measured.
  */
-export async function startEtcd(bench: Bench): Promise<Cluster | undefined> {
+export async function startEtcd(bench: Bench, disk?: SlowDisk): Promise<Cluster | undefined> {
   if (!isInstalled("etcd")) {
     bench.note(etcdMissing);
     return undefined;
   }
-  return startCluster(bench, etcdVoters);
+  return startCluster(bench, disk?.under(etcdVoters) ?? etcdVoters);
 }
 
 const etcdMissing = "etcd is not installed (Debian: apt-get install etcd-server): kvorum was measured alone.";

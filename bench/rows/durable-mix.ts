@@ -2,7 +2,6 @@ import { type ClientLoad, clientLoad, clientLoadCommand } from "../load/client-l
 import type { ClientKind } from "../load/clients.ts";
 import { type ClosedLoad, closedLoad, closedLoadCommand } from "../load/closed-load.ts";
 import { fill } from "../load/fill.ts";
-import type { MixLatencyMs } from "../load/mix-latency.ts";
 import { type Measured, measured } from "../load/redis-benchmark.ts";
 import { valueBytes } from "../load/set-batch.ts";
 import { runsOfDuration } from "../load/warm-up.ts";
@@ -11,16 +10,15 @@ import { bareMembers } from "../peers/bare-servers.ts";
 import type { Cluster, ClusterKind } from "../peers/cluster.ts";
 import { kvorumVoters, withOptions, withProgram } from "../peers/kvorum-cluster.ts";
 import { durableRedis } from "../peers/redis-replicas.ts";
-import { SlowDisk } from "../peers/slow-disk.ts";
+import { onSlowDisk, type SlowDisk, slowDiskInWords, slowDisksMs } from "../peers/slow-disk/slow-disk.ts";
 import { pinned, sharedCores, shown } from "../programs.ts";
-import type { Figure, Findings } from "../results.ts";
+import type { Figure, Findings, Unit } from "../results.ts";
 import type { Bench, Row } from "../row.ts";
 import { leaderOf, startCluster } from "./cluster-peers.ts";
 import { type Case, cpuFiguresOf } from "./measured.ts";
 
 const keys = 10_000;
 const connections = 50;
-const slowSyncMs = 5;
 const ttlMs = 300;
 const readModes = { default: [], leased: ["--read-mode", "lease"] } as const;
 /** The approximate duration of a run, and the duration of a run on a new cluster. */
@@ -39,8 +37,6 @@ interface Workload {
 }
 
 interface Plan {
-  /** The delay that is added to every sync of both sides. */
-  readonly syncMs: number;
   readonly modes: readonly (keyof typeof readModes)[];
   readonly workloads: readonly Workload[];
   /** The workload in which kvorum is also compared with bare Node.js servers. */
@@ -49,7 +45,6 @@ interface Plan {
 
 const data = `of ${valueBytes} B over 10 k random keys`;
 const spread = `${connections} connections spread over all three durable members`;
-const slow = `${slowSyncMs} ms added to every sync of both sides`;
 const cache = `90 % GET and 10 % SET ${data} with a TTL of ${ttlMs} ms, ${spread}`;
 const peer = "Redis with appendfsync always, one node";
 const usualMix = overAllMembers("10 % SET", { writeEvery: 10 });
@@ -60,7 +55,6 @@ export const durableMixRows: readonly Row[] = [
     "durable-mix",
     `GET with 10 % and 50 % SET ${data}, ${spread}; the floor compares the first with bare Node.js`,
     {
-      syncMs: 0,
       modes: ["default"],
       workloads: [usualMix, overAllMembers("50 % SET", { writeEvery: 2 })],
       floor: usualMix,
@@ -71,28 +65,29 @@ export const durableMixRows: readonly Row[] = [
     `the first ${durations.full.coldSeconds} s of a new cluster with 90 % GET and 10 % SET ${data}, ${spread}`,
     measureCold,
   ),
-  mixRow("durable-mix-5ms", `90 % GET and 10 % SET ${data}, ${spread}; ${slow}`, {
-    syncMs: slowSyncMs,
-    modes: ["default", "leased"],
-    workloads: [usualMix],
-  }),
+  ...slowDisksMs.map((diskMs) =>
+    slowRow("durable-mix", diskMs, `GET with 10 % SET, and only SET, ${data}, ${spread}`, {
+      modes: ["default", "leased"],
+      workloads: [usualMix, overAllMembers("only SET", { writeEvery: 1 })],
+    }),
+  ),
   mixRow("durable-cache", `2,000 and 8,000 op/s, ${cache}`, {
-    syncMs: 0,
     modes: ["default", "leased"],
     workloads: [2_000, 8_000].map((requestsPerSecond) =>
       overAllMembers(`${requestsPerSecond} op/s`, { writeEvery: 10, ttlMs, requestsPerSecond }),
     ),
   }),
-  mixRow("durable-cache-5ms", `2,000 op/s, ${cache}; ${slow}`, {
-    syncMs: slowSyncMs,
-    modes: ["default", "leased"],
-    workloads: [overAllMembers("cache", { writeEvery: 10, ttlMs, requestsPerSecond: 2_000 })],
-  }),
-  mixRow(
-    "read-connection-5ms",
-    `90 % GET and 10 % SET ${data} by ${connections} callers of one client, connected to the leader of three durable members; ${slow}`,
+  ...slowDisksMs.map((diskMs) =>
+    slowRow("durable-cache", diskMs, `2,000 op/s, ${cache}`, {
+      modes: ["default", "leased"],
+      workloads: [overAllMembers("cache", { writeEvery: 10, ttlMs, requestsPerSecond: 2_000 })],
+    }),
+  ),
+  slowRow(
+    "read-connection",
+    5,
+    `90 % GET and 10 % SET ${data} by ${connections} callers of one client, connected to the leader of three durable members`,
     {
-      syncMs: slowSyncMs,
       modes: ["default"],
       workloads: [
         atLeader("ioredis, one connection", "ioredis-shared"),
@@ -133,12 +128,17 @@ function mixRow(name: string, work: string, plan: Plan): Row {
   return rowOf(name, work, (bench) => measure(bench, plan));
 }
 
+function slowRow(name: string, diskMs: number, work: string, plan: Plan): Row {
+  return rowOf(`${name}-${diskMs}ms`, `${work}; ${slowDiskInWords(diskMs)}`, (bench) =>
+    onSlowDisk(bench, diskMs, (disk) => measure(bench, plan, disk)),
+  );
+}
+
 function rowOf(name: string, work: string, run: Row["run"]): Row {
   return { name, work, peer, writesData: true, isCluster: true, supportsBaseline: true, run };
 }
 
-async function measure(bench: Bench, { syncMs, modes, workloads, floor }: Plan): Promise<Findings> {
-  const disk = syncMs > 0 ? new SlowDisk(syncMs, bench.dataFolder()) : undefined;
+async function measure(bench: Bench, { modes, workloads, floor }: Plan, disk?: SlowDisk): Promise<Findings> {
   const { runMs } = durations[bench.isQuick ? "quick" : "full"];
   const compare = async (
     label: string,
@@ -148,9 +148,13 @@ async function measure(bench: Bench, { syncMs, modes, workloads, floor }: Plan):
   ): Promise<Figure[]> => {
     const on = (cluster: Cluster) =>
       runsOfDuration(runMs, requestsMin, (requests) => workload.run(cluster, requests));
-    const traits = { isSlow: workload.hasFixedRate || syncMs > 0 };
+    const traits = { isSlow: workload.hasFixedRate || disk !== undefined };
     recordCommand(bench, workload);
-    return figuresOf({ label, runs: await bench.inWarmPairs(label, on(ours), on(other), traits) }, workload);
+    return figuresOf(
+      { label, runs: await bench.inWarmPairs(label, on(ours), on(other), traits) },
+      workload,
+      disk,
+    );
   };
   const figures: Figure[] = [];
   for (const mode of modes.filter(bench.wants)) {
@@ -193,7 +197,6 @@ function peerOf({ baseline }: Bench, voters: ClusterKind): Side {
 async function startFilled(bench: Bench, { kind, size }: Side, disk?: SlowDisk): Promise<Cluster> {
   const cluster = await startCluster(bench, disk?.under(kind) ?? kind, size);
   await fill(await cluster.leader(), { from: 0, to: keys });
-  await disk?.verify(cluster);
   return cluster;
 }
 
@@ -201,13 +204,16 @@ function recordCommand(bench: Bench, workload: Workload): void {
   bench.started(shown(pinned(sharedCores, workload.command(0))).replace("--requests 0", "--requests N"));
 }
 
-function figuresOf({ label, runs }: Case, { hasFixedRate }: Workload): Figure[] {
-  const latency = (command: keyof MixLatencyMs, percentile: "p50" | "p90" | "p99"): Figure => ({
-    name: `${label} ${command.toUpperCase()} ${percentile}`,
-    unit: "ms",
+function figuresOf({ label, runs }: Case, { hasFixedRate }: Workload, disk?: SlowDisk): Figure[] {
+  const latency = (name: string, unit: Unit, measured: (run: Measured) => number): Figure => ({
+    name: `${label} ${name}`,
+    unit,
     better: "lower",
-    ...pick(runs, (run) => run.mixMs![command][percentile]),
+    ...pick(runs, measured),
   });
+  const hasReads = runs.ours.every((run) => run.mixMs !== undefined);
+  const setMs = (run: Measured, percentile: "p50" | "p99"): number =>
+    (run.mixMs?.set ?? run.latencyMs)[percentile];
   return [
     {
       name: `${label} ${hasFixedRate ? "rate reached" : "throughput"}`,
@@ -217,12 +223,16 @@ function figuresOf({ label, runs }: Case, { hasFixedRate }: Workload): Figure[] 
     },
     ...cpuFiguresOf({ label, runs }),
     ...(hasFixedRate ? coreFiguresOf({ label, runs }) : []),
-    { name: `${label} p99`, unit: "ms", better: "lower", ...pick(runs, (run) => run.latencyMs.p99) },
-    latency("get", "p50"),
-    latency("get", "p90"),
-    latency("get", "p99"),
-    latency("set", "p50"),
-    latency("set", "p99"),
+    latency("p99", "ms", (run) => run.latencyMs.p99),
+    ...(hasReads ? (["p50", "p90", "p99"] as const) : []).map((percentile) =>
+      latency(`GET ${percentile}`, "ms", (run) => run.mixMs!.get[percentile]),
+    ),
+    ...(["p50", "p99"] as const).flatMap((percentile) => [
+      latency(`SET ${percentile}`, "ms", (run) => setMs(run, percentile)),
+      ...(disk === undefined
+        ? []
+        : [latency(`SET ${percentile} in disk writes`, "x", (run) => setMs(run, percentile) / disk.writeMs)]),
+    ]),
   ];
 }
 

@@ -33,7 +33,7 @@ import { pause } from "./pause.ts";
 import { pauseCollections } from "./pause-collections.ts";
 import { publish } from "./publish.ts";
 import { queues } from "./queues.ts";
-import { quorum } from "./quorum.ts";
+import { quorumRows } from "./quorum.ts";
 import { quorum100kb, quorumP16 } from "./quorum-redis.ts";
 import { rateLimiter } from "./rate-limiter.ts";
 import { readRows } from "./reads.ts";
@@ -82,7 +82,7 @@ export const rows: readonly Row[] = [
   commandCost,
   idle,
   sameGuarantee,
-  quorum,
+  ...quorumRows,
   quorumP16,
   quorum100kb,
   jobs,

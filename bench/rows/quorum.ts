@@ -2,6 +2,7 @@ import { closedLoad, closedLoadCommand } from "../load/closed-load.ts";
 import { redisBenchmark, redisBenchmarkCommand } from "../load/redis-benchmark.ts";
 import { valueBytes } from "../load/set-batch.ts";
 import type { Cluster } from "../peers/cluster.ts";
+import { onSlowDisk, type SlowDisk, slowDiskInWords, slowDisksMs } from "../peers/slow-disk/slow-disk.ts";
 import { pinned, sharedCores, shown } from "../programs.ts";
 import type { Findings } from "../results.ts";
 import type { Bench, Row } from "../row.ts";
@@ -21,24 +22,39 @@ const levels: readonly Level[] = [
   { connections: 200, requests: { ours: 70_000, peer: 10_000 } },
   { connections: 1_000, requests: { ours: 70_000, peer: 15_000 } },
 ];
+const slowDiskLevel: Level = { connections: 50, requests: { ours: 15_000, peer: 6_000 } };
 /** A quick run divides the number of requests by this factor. */
 const quickDivisor = 4;
 
-export const quorum: Row = {
+const work = `SET of ${valueBytes} B over 100 k random keys, three nodes, each write synced on a majority before the reply`;
+
+const quorum: Row = {
   name: "quorum",
-  work: `SET of ${valueBytes} B over 100 k random keys, three nodes, each write synced on a majority before the reply; 50, 200 and 1000 connections (c) to the leader, no pipelining`,
+  work: `${work}; 50, 200 and 1000 connections (c) to the leader, no pipelining`,
   peer: "etcd, three nodes",
   writesData: true,
   isCluster: true,
   supportsBare: true,
-  run: measure,
+  run: (bench) => measure(bench, levels),
 };
 
-async function measure(bench: Bench): Promise<Findings> {
-  await using ours = await startVoters(bench);
-  await using peer = await startEtcd(bench);
+export const quorumRows: readonly Row[] = [
+  quorum,
+  ...slowDisksMs.map(
+    (diskMs): Row => ({
+      ...quorum,
+      name: `quorum-${diskMs}ms`,
+      work: `${work}; 50 connections (c) to the leader; ${slowDiskInWords(diskMs)}`,
+      run: (bench) => onSlowDisk(bench, diskMs, (disk) => measure(bench, [slowDiskLevel], disk)),
+    }),
+  ),
+];
+
+async function measure(bench: Bench, loads: readonly Level[], disk?: SlowDisk): Promise<Findings> {
+  await using ours = await startVoters(bench, disk);
+  await using peer = await startEtcd(bench, disk);
   const cases: Case[] = [];
-  for (const level of levels) cases.push(await caseOf(bench, level, ours, peer));
+  for (const level of loads) cases.push(await caseOf(bench, level, ours, peer));
   return findingsOf(cases, [sharedCoresRemark(cases, "etcd"), ...missingRemarks(peer)]);
 }
 
