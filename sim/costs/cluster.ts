@@ -82,12 +82,7 @@ export class CalmCluster implements Disposable {
 
   /** Opens the connections of a load. Returns a function that sends this many operations in a closed loop. */
   async connect(load: Load): Promise<(operations: number) => Promise<void>> {
-    const dialer = this.#sockets.dialerOf(this.#client);
-    const nodes = this.#nodesAt(load.at);
-    const connections = Array.from(
-      { length: load.connections },
-      (_, at) => new Connection(dialer, nodes[at % nodes.length]!.client),
-    );
+    const connections = this.#connectionsOf(load);
     await this.#run(() => send(connections[0]!, load.setup ?? []));
     return (operations) => {
       const end = this.#operations + operations;
@@ -101,12 +96,41 @@ export class CalmCluster implements Disposable {
     };
   }
 
+  /** Returns the simulated times in ms of operations that each connection sends after a random pause of up to `pauseMsMax`. */
+  async time(load: Load, operations: number, pauseMsMax: number): Promise<number[]> {
+    const { scheduler } = this.#world;
+    const random = new Prng(1);
+    const timesMs: number[] = [];
+    const loop = async (connection: Connection): Promise<void> => {
+      while (timesMs.length < operations) {
+        await new Promise<void>((resolve) =>
+          this.#client.after(random.below(1_000 * pauseMsMax) / 1_000, resolve),
+        );
+        const startMs = scheduler.nowMs;
+        await send(connection, load.operation(this.#operations++));
+        timesMs.push(scheduler.nowMs - startMs);
+      }
+    };
+    const connections = this.#connectionsOf(load);
+    await this.#run(() => Promise.all(connections.map(loop)));
+    return timesMs;
+  }
+
   [Symbol.dispose](): void {
     for (const { process } of this.#world.machines) process?.kill();
   }
 
   get #leader(): ShardNode {
     return this.#nodes.find(leads)!;
+  }
+
+  #connectionsOf({ at, connections }: Load): Connection[] {
+    const dialer = this.#sockets.dialerOf(this.#client);
+    const nodes = this.#nodesAt(at);
+    return Array.from(
+      { length: connections },
+      (_, i) => new Connection(dialer, nodes[i % nodes.length]!.client),
+    );
   }
 
   #nodesAt(at: Load["at"]): readonly ShardNode[] {

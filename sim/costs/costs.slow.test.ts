@@ -77,3 +77,26 @@ test("entries, syncs and messages per operation on three members", async (t) => 
       });
     });
 });
+
+test("a write that arrives at random waits for one or two disk writes", async () => {
+  const workload = { ...clusterWorkloads["SET, 50 connections to all members"]!, syncMs: 5 };
+  using cluster = await CalmCluster.start(workload);
+  await cluster.time(workload, 100, 500);
+  const timesMs = (await cluster.time(workload, 2_000, 500)).sort((a, b) => a - b);
+  const [p50, p99] = [timesMs[1_000]! / workload.syncMs, timesMs[1_980]! / workload.syncMs];
+  // The simulated disk's times vary, so some disk writes take far longer than their mean.
+  assert.ok(p50 < 1.7 && p99 < 2.75, `${p50} and ${p99} disk writes`);
+});
+
+test("clients of one member that write without a pause share each disk write", async () => {
+  const workload: Workload = {
+    ...clusterWorkloads["SET, 50 connections to all members"]!,
+    at: "follower",
+    syncMs: 5,
+  };
+  using cluster = await CalmCluster.start(workload);
+  await cluster.time(workload, 1_000, 0.2);
+  const timesMs = (await cluster.time(workload, 2_000, 0.2)).sort((a, b) => a - b);
+  // Two groups of clients that alternate would wait for two disk writes.
+  assert.ok(timesMs[1_000]! < 1.75 * 5, `${timesMs[1_000]} ms`);
+});

@@ -56,11 +56,11 @@ export const health: readonly Mutant[] = [
   },
   {
     name: "open-batch-never-expires",
-    bug: "Writes that wait for a busy disk have no timeout.",
+    bug: "Writes that wait for the previous batch have no timeout.",
     rule: rules.timeout,
     foundBy: ["simulator"],
-    file: "replica/write/proposer.js",
-    right: " && this.#parts.queue.oldestWrite !== undefined",
+    file: "replica/write/entry-pace.js",
+    right: " && nowMs - this.#proposedMs < nearbyCommitMs",
     wrong: "",
   },
   {

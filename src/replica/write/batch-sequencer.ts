@@ -6,8 +6,6 @@ import type { Batch } from "./batch.ts";
 
 /** Time after which a message that the leader has not acknowledged is sent again. */
 const resendMs = 150;
-/** Time within which a batch is normally applied, even under load, if the leader is in the same region. */
-const nearbyCommitMs = 50;
 /** Time after which a follower sends an interrupted batch again, since an acknowledgment may be that of an earlier copy. */
 const repeatMs = 2_000;
 /** Default idle timeout of a node's session. */
@@ -49,8 +47,6 @@ export class BatchSequencer {
   /** When the unacknowledged message to the leader was sent; 0 if there is none. */
   #sentMs = 0;
   #usedMs = 0;
-  /** When the newest in-flight batch was first sent. */
-  #begunMs = 0;
   /** When the in-flight batches are sent again if the first one is interrupted or was skipped. */
   #repeatAtMs = 0;
   /** The highest sequence number of which an interruption has skipped a copy. That copy may be the acknowledged one. */
@@ -70,11 +66,6 @@ export class BatchSequencer {
   /** Whether a message to the leader is unacknowledged and not yet due to be resent. */
   get isWaiting(): boolean {
     return this.#sentMs > 0 && this.#clock.monotonicMs() - this.#sentMs < resendMs;
-  }
-
-  /** Whether a batch is in flight, and was sent so recently that it may be applied at any moment. */
-  get expectsCommit(): boolean {
-    return !this.isIdle && this.#clock.monotonicMs() - this.#begunMs < nearbyCommitMs;
   }
 
   /** Whether the next batch has to wait for a new session: there is none, or it may expire soon. */
@@ -116,7 +107,6 @@ export class BatchSequencer {
     assert(this.#session !== 0, "a batch is numbered within an open session");
     batch.number(this.#session, this.#next++);
     this.#inFlight.push(batch);
-    this.#begunMs = this.#clock.monotonicMs();
   }
 
   /** Undoes `begin` for a batch that this node has refused to append, so that the next one gets its number. */

@@ -34,6 +34,8 @@ class Node {
   term = 1;
   commitIndex = 1;
   peerMatch = 1;
+  isLogIdle = false;
+  lastIndex = 1;
   /** How often the proposer has asked to run again. */
   turns = 0;
   readonly awaited: string[] = [];
@@ -57,7 +59,7 @@ class Node {
       },
       status: () => ({ peers: [{ id: "n3", match: this.peerMatch }] }),
     };
-    for (const name of ["leads", "leaderId", "term", "commitIndex"] as const)
+    for (const name of ["leads", "leaderId", "term", "commitIndex", "isLogIdle", "lastIndex"] as const)
       Object.defineProperty(consensus, name, { get: () => this[name] });
     const first = (): Batch | undefined => (this.#first?.isProposed === false ? this.#first : undefined);
     const queue = Object.defineProperty({ open: { isEmpty: true } }, "unproposed", { get: first });
@@ -74,7 +76,7 @@ class Node {
       condition: { isLoading: false },
       quorums: { isOutOfReach: () => false },
       leaderEntries: { prepareAppend: () => time.estimate() },
-      host: { turnSoon: () => void this.turns++, endTurn() {}, readersOf: () => 0 },
+      host: { turnSoon: () => void this.turns++, endTurn: () => this.resume(), readersOf: () => 0 },
     });
   }
 
@@ -502,18 +504,92 @@ test("an entry forwarded by another node is proposed with this node's time, and 
   assert.deepEqual(payload, before);
 });
 
-test("a follower forwards a write at once, and collects later ones until it is applied", () => {
+for (const role of ["follower", "leader"] as const) {
+  /** Returns a node, and a function that queues a write there and returns its batch. Other members write too, and no batch is done. */
+  const withSlowCommits = () => {
+    const node = Node.withSession(true);
+    if (role === "leader") node.lead(2);
+    const write = () => {
+      node.lastIndex += 2;
+      const batch = node.write();
+      if (batch.isProposed) node.reply(batch.sequence);
+      return batch;
+    };
+    return { node, write };
+  };
+
+  test(`a ${role} that is not busy proposes each write at once, however many are in flight`, () => {
+    const { node, write } = withSlowCommits();
+    for (let round = 0; round < 10; round++) {
+      for (let i = 0; i < 3; i++) assert.ok(write().isProposed);
+      node.clock.move(12);
+    }
+  });
+
+  test(`a busy ${role} collects writes for 4 ms, and then proposes them without another event`, () => {
+    const { node, write } = withSlowCommits();
+    for (let i = 0; i < 3; i++) write();
+    for (let round = 0; round < 10; round++) {
+      const batch = write();
+      node.clock.move(3);
+      assert.equal(write(), batch);
+      assert.equal(batch.isProposed, false);
+      node.clock.move(1);
+      assert.deepEqual([batch.isProposed, batch.writes], [true, 2]);
+      node.reply(batch.sequence);
+    }
+  });
+
+  test(`a busy ${role} does not wait if its previous batch is done, and later waits for 4 ms at most`, () => {
+    const { node, write } = withSlowCommits();
+    node.isLogIdle = true;
+    for (let i = 0; i < 20; i++) {
+      const batch = write();
+      assert.ok(batch.isProposed);
+      node.sequencer.settled(batch);
+    }
+    write();
+    node.isLogIdle = false;
+    const batch = write();
+    assert.equal(batch.isProposed, false);
+    node.clock.move(4);
+    assert.ok(batch.isProposed);
+  });
+
+  for (const [event, happen] of Object.entries({
+    "its previous batch is done": (node, previous) => {
+      node.isLogIdle = true;
+      node.sequencer.settled(previous);
+    },
+    "another member writes": (node) => node.lastIndex++,
+    "50 ms have passed": (node) => node.clock.move(1),
+  }))
+    test(`a ${role} that is the only writer collects writes until ${event}`, () => {
+      const { node } = withSlowCommits();
+      const writeAlone = () => {
+        node.clock.move(20);
+        const batch = node.write();
+        if (batch.isProposed) node.lastIndex++;
+        node.reply(batch.sequence);
+        return batch;
+      };
+      const earlier = Array.from({ length: 6 }, writeAlone);
+      assert.ok(earlier.every(({ isProposed }) => isProposed));
+      const batch = writeAlone();
+      node.clock.move(29);
+      assert.equal(node.write(), batch);
+      assert.equal(batch.isProposed, false);
+      happen(node, earlier.at(-1));
+      node.resume();
+      assert.ok(batch.isProposed);
+    });
+}
+
+test("a busy follower does not hold back a large batch", () => {
   const node = Node.withSession(true);
-  const first = node.write();
-  assert.deepEqual(node.numbers, [1]);
-  node.reply(1);
-  const second = node.write();
-  node.write();
-  assert.deepEqual(node.numbers, [1]);
-  node.sequencer.settled(first);
-  node.resume();
-  assert.deepEqual(node.numbers, [1, 2]);
-  assert.equal(second.writes, 2);
+  for (let i = 0; i < 3; i++) node.reply(node.write().sequence);
+  assert.equal(node.write().isProposed, false);
+  assert.ok(node.write("v".repeat(20_000)).isProposed);
 });
 
 test("only the first acknowledgment of a batch, by a reply or an append, makes the proposer run again", () => {
@@ -534,20 +610,6 @@ test("only the first acknowledgment of a batch, by a reply or an append, makes t
     [first, second, second].map((batch) => turnsAfter(() => node.replicated(batch))),
     [0, 1, 0],
   );
-});
-
-test("a follower does not hold back a large batch, or wait for a slow commit", () => {
-  const node = Node.withSession(true);
-  node.write();
-  node.reply(1);
-  node.write("v".repeat(20_000));
-  assert.deepEqual(node.numbers, [1, 2]);
-  node.reply(2);
-  node.write();
-  assert.deepEqual(node.numbers, [1, 2]);
-  node.clock.move(50);
-  node.resume();
-  assert.deepEqual(node.numbers, [1, 2, 3]);
 });
 
 test("a leader keeps its session if a repeated request for one is applied while it appends a batch", () => {
