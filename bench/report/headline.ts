@@ -13,7 +13,8 @@ export const headline: Readonly<Record<string, readonly Selection[]>> = {
     ["memory-p16", "SET throughput", "`SET`, pipelined", "Redis"],
   ],
   "Three durable nodes": [
-    ["durable-mix-5ms", mix, "90 % `GET` and 10 % `SET`, 5 ms per disk sync", durableRedis],
+    ["durable-mix-5ms", mix, "90 % `GET` and 10 % `SET`, 5 ms per disk write", durableRedis],
+    ["durable-mix-1ms", mix, "90 % `GET` and 10 % `SET`, 1 ms per disk write", durableRedis],
     ["durable-mix", mix, "90 % `GET` and 10 % `SET`, fast local disk", durableRedis],
     ["etcd-api", "put throughput", "etcd put", "Three members of etcd"],
     ["failover-kill", "p50", "Median pause after the leader is killed", "etcd"],

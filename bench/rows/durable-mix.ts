@@ -78,9 +78,12 @@ export const durableMixRows: readonly Row[] = [
     ),
   }),
   ...slowDisksMs.map((diskMs) =>
-    slowRow("durable-cache", diskMs, `2,000 op/s, ${cache}`, {
+    slowRow("durable-cache", diskMs, `2,000 op/s, ${cache}; also without a TTL`, {
       modes: ["default", "leased"],
-      workloads: [overAllMembers("cache", { writeEvery: 10, ttlMs, requestsPerSecond: 2_000 })],
+      workloads: [
+        overAllMembers("no TTL", { writeEvery: 10, requestsPerSecond: 2_000 }),
+        overAllMembers("cache", { writeEvery: 10, ttlMs, requestsPerSecond: 2_000 }),
+      ],
     }),
   ),
   slowRow(
