@@ -557,12 +557,12 @@ for (const role of ["follower", "leader"] as const) {
   });
 
   for (const [event, happen] of Object.entries({
-    "its previous batch is done": (node, previous) => {
+    "its previous batch is done": (node: Node, previous: Batch) => {
       node.isLogIdle = true;
       node.sequencer.settled(previous);
     },
-    "another member writes": (node) => node.lastIndex++,
-    "50 ms have passed": (node) => node.clock.move(1),
+    "another member writes": (node: Node) => node.lastIndex++,
+    "50 ms have passed": (node: Node) => node.clock.move(1),
   }))
     test(`a ${role} that is the only writer collects writes until ${event}`, () => {
       const { node } = withSlowCommits();
@@ -579,7 +579,7 @@ for (const role of ["follower", "leader"] as const) {
       node.clock.move(29);
       assert.equal(node.write(), batch);
       assert.equal(batch.isProposed, false);
-      happen(node, earlier.at(-1));
+      happen(node, earlier.at(-1)!);
       node.resume();
       assert.ok(batch.isProposed);
     });
