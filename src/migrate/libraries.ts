@@ -1,6 +1,6 @@
 import { KvorumError } from "../base/errors.ts";
 import { type Reply, ReplyError } from "../protocol/reply.ts";
-import { type ClusterKeys, isUnsupported } from "./cluster-keys.ts";
+import { isUnsupported } from "./cluster-keys.ts";
 import { replyFieldsOf } from "./pages.ts";
 import type { RedisSource } from "./redis/redis-source.ts";
 import type { SourceParts } from "./source.ts";
@@ -10,11 +10,6 @@ import type { SourceParts } from "./source.ts";
  * may be newer than kvorum can read.
  */
 const listCommand = ["FUNCTION", "LIST", "WITHCODE"];
-
-/** Returns the code of all function libraries in a kvorum cluster. */
-export async function librariesOf(cluster: Pick<ClusterKeys, "call">): Promise<readonly Buffer[]> {
-  return codesInReply(await cluster.call(0, listCommand));
-}
 
 function codesInReply(reply: Reply): Buffer[] {
   if (!(reply instanceof ReplyError)) return codesIn(reply);

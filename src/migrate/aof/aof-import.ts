@@ -1,23 +1,19 @@
 import { basename } from "node:path";
 import { KvorumError } from "../../base/errors.ts";
-import { LibraryTransfer, librariesOf } from "../libraries.ts";
-import { KeyTransfer } from "../redis/key-transfer.ts";
 import type { SourceParts } from "../source.ts";
 import type { Aof } from "./locate.ts";
 import { Replay } from "./replay.ts";
 import { ReplayStore } from "./replay-store.ts";
 
 /**
- * Copies the final state of an AOF to the cluster, or compares the two. The commands are replayed in this
- * process, because FLUSHALL or INCR must not affect the cluster's own keys, and a repeated import must give
- * the same result. `check` is called periodically and throws to abort the import.
+ * Replays an AOF in this process, and resolves with its final state. FLUSHALL or INCR must not affect the cluster's own
+ * keys, and a repeated import must give the same result. `check` is called periodically and throws to abort the import.
  */
-export async function importAof(
+export async function loadAof(
   { files, isFragment }: Aof,
   parts: SourceParts,
-  mode: "copy" | "compare",
   check: () => void,
-): Promise<void> {
+): Promise<ReplayStore> {
   const { bars, report, isMirror, skipsFunctions = false } = parts;
   if (isFragment) {
     const missing = `the other files of the AOF that ${files[0]} belongs to: its manifest is missing`;
@@ -40,6 +36,5 @@ export async function importAof(
   // Reset the count, which includes the keys loaded from an RDB preamble into the local store.
   report.copied = 0;
   report.expired = store.finishLoading();
-  await new KeyTransfer(parts, store)[mode]();
-  await new LibraryTransfer(parts)[mode](await librariesOf(store));
+  return store;
 }

@@ -1,9 +1,11 @@
 import { assert } from "../../base/assert.ts";
 import { limits } from "../../base/limits.ts";
+import { BufferPool } from "../../base/memory/buffer-pool.ts";
 import { Engine } from "../../engine/engine.ts";
+import { RdbExport } from "../../engine/snapshot/rdb/export.ts";
 import { databasesRow } from "../../engine/state/stored-settings.ts";
 import { engineVersionMax } from "../../engine/version.ts";
-import { systemClock } from "../../platform/clock.ts";
+import { systemClock, yieldToEventLoop } from "../../platform/clock.ts";
 import { systemRandom } from "../../platform/random.ts";
 import { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
@@ -16,9 +18,10 @@ import { argumentBytesMax } from "../../protocol/request-decoder.ts";
 import { encodeRequest, type RequestArgument } from "../../protocol/request-encoder.ts";
 import { readWholeCommand } from "../../protocol/whole-command.ts";
 import { isStreamDump } from "../../rdb/dump.ts";
-import type { Databases, SendCommand } from "../cluster-keys.ts";
-import { pagesOf } from "../key-pages.ts";
-import type { KeySource } from "../redis/key-transfer.ts";
+import type { FileSink } from "../../rdb/file.ts";
+import { RdbReader } from "../../rdb/read-file.ts";
+import { RdbWriter } from "../../rdb/write-file.ts";
+import type { SendCommand } from "../cluster-keys.ts";
 
 /**
  * An engine for loading an AOF. `ReplayStore` sets its wall clock to 1970, so no key expires until
@@ -34,12 +37,14 @@ class LoadingEngine extends Engine {
   }
 }
 
+/** The memory of the reply buffers that are kept for reuse. */
+const spareBytesMax = 1_048_576; // 1 MiB
+
 /** An in-memory store in this process. An AOF is replayed into it, and the result is copied to the cluster. */
-export class ReplayStore implements KeySource {
-  readonly isWhole = true;
+export class ReplayStore {
   readonly #engine = new LoadingEngine([systemRandom.uint32(), systemRandom.uint32()]);
   readonly #args = new Arguments();
-  readonly #out = new ReplyWriter();
+  readonly #out = new ReplyWriter(new BufferPool(spareBytesMax));
   readonly #decoder = new ReplyDecoder("bytes");
 
   constructor() {
@@ -102,23 +107,32 @@ export class ReplayStore implements KeySource {
     return this.execute(db, words);
   }
 
-  async databases(): Promise<Databases> {
-    const sizes = Array.from({ length: limits.databasesMax }, (_, db) =>
-      Number(this.execute(db, ["DBSIZE"])),
-    );
-    return new Map([...sizes.entries()].filter(([, keys]) => keys > 0));
-  }
-
   open(db: number): SendCommand {
     return (words) => this.call(db, words);
   }
 
-  keys(db: number): AsyncGenerator<readonly Buffer[], void, undefined> {
-    return pagesOf(this.open(db));
-  }
-
-  async writes(): Promise<string> {
-    return String(this.#engine.revision);
+  /** Passes the data to `sink` as an RDB file. Awaits `onPiece` after each part, with the number of keys. */
+  async read(sink: FileSink, onPiece: (done: number, total: number) => Promise<void>): Promise<void> {
+    const { functions, keyspaces } = this.#engine;
+    const total = keyspaces.reduce((sum, { records }) => sum + records, 0);
+    const source = new RdbExport(this.#engine, () => Number.POSITIVE_INFINITY);
+    try {
+      const writer = new RdbWriter(source.version);
+      for (const library of functions.sorted)
+        writer.library(Buffer.from(functions.codeOf(library), "latin1"));
+      const reader = new RdbReader(sink);
+      reader.add(writer.take());
+      for (let chunk = source.next(); chunk !== undefined; chunk = source.next()) {
+        if (chunk.length === 0) continue;
+        reader.add(writer.passThrough(chunk));
+        await onPiece(source.keys, total);
+        await yieldToEventLoop(systemClock);
+      }
+      reader.add(writer.end());
+      reader.end();
+    } finally {
+      source.close();
+    }
   }
 
   #parse(words: readonly RequestArgument[]): Command | undefined {

@@ -3,6 +3,7 @@ import { isCode, withFile } from "../../log/file-helpers.ts";
 import { systemDisk } from "../../platform/disk/disk-system.ts";
 import type { FileSink } from "../../rdb/file.ts";
 import { locateAof } from "../aof/locate.ts";
+import type { ReplayStore } from "../aof/replay-store.ts";
 import { clusterModeWarnings } from "../cluster-mode.ts";
 import { onlyThere } from "../compare.ts";
 import { mirroredDatabases, refusalToEmpty, requireDatabase } from "../databases.ts";
@@ -24,6 +25,8 @@ const namesMax = 4_000_000;
 export class FileImport implements Source {
   readonly #parts: SourceParts;
   #etcd: EtcdImport | undefined;
+  /** The final state of an AOF, which is read in place of an RDB file. */
+  #replayed: ReplayStore | undefined;
   #reason: string | undefined;
 
   constructor(parts: SourceParts) {
@@ -31,10 +34,8 @@ export class FileImport implements Source {
   }
 
   async copy(): Promise<void> {
-    if (!(await this.#importAof("copy"))) {
-      if (await this.#importEtcd("copy")) return;
-      await this.#copyRdb();
-    }
+    if (!(await this.#loadAof()) && (await this.#importEtcd("copy"))) return;
+    await this.#copyRdb();
     const { cluster, report } = this.#parts;
     // The copy is complete, so a lost connection must not fail it.
     report.warnings = await clusterModeWarnings(cluster).catch(() => []);
@@ -62,7 +63,7 @@ export class FileImport implements Source {
   }
 
   async compare(): Promise<void> {
-    if ((await this.#importAof("compare")) || (await this.#importEtcd("compare"))) return;
+    if (!(await this.#loadAof()) && (await this.#importEtcd("compare"))) return;
     const inFlight = new InFlightWrites();
     const comparison = new FileComparison(this.#parts, inFlight);
     await this.#read("comparing", comparison, inFlight);
@@ -74,8 +75,8 @@ export class FileImport implements Source {
     await new IndexTransfer(this.#parts, "compare").transferSaved(comparison.indexes);
   }
 
-  /** Imports or compares the source if it is an AOF. Resolves with false if it is not. */
-  async #importAof(mode: "copy" | "compare"): Promise<boolean> {
+  /** Replays the source if it is an AOF. Resolves with false if it is not. */
+  async #loadAof(): Promise<boolean> {
     const { name } = this.#parts;
     const aof = await locateAof(name).catch((error: unknown) => {
       if (isCode(error, "ENOENT") && /^[^/]+:\d+$/.test(name))
@@ -83,8 +84,8 @@ export class FileImport implements Source {
       throw error;
     });
     if (aof === undefined) return false;
-    const { importAof } = await import("../aof/aof-import.ts");
-    await importAof(aof, this.#parts, mode, () => this.#checkOpen());
+    const { loadAof } = await import("../aof/aof-import.ts");
+    this.#replayed = await loadAof(aof, this.#parts, () => this.#checkOpen());
     return true;
   }
 
@@ -126,11 +127,12 @@ export class FileImport implements Source {
   async #read(what: string, sink: FileSink, inFlight: InFlightWrites): Promise<void> {
     const { name, bars } = this.#parts;
     await bars.begin(what);
-    await readRdb(name, sink, async (done, total) => {
+    const onPiece = async (done: number, total: number): Promise<void> => {
       this.#checkOpen();
       await inFlight.waitForCapacity();
       bars.update(done, total);
-    });
+    };
+    await (this.#replayed?.read(sink, onPiece) ?? readRdb(name, sink, onPiece));
     await inFlight.end();
   }
 }

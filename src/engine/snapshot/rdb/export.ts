@@ -37,6 +37,8 @@ export class RdbExport {
   /** The oldest RDB version that can hold the keys. */
   readonly version: RdbVersion;
   readonly ownership: Ownership;
+  /** The number of keys that have been visited, as a measure of progress. */
+  keys = 0;
   readonly #state: State;
   readonly #revision: number;
   readonly #snapshotLoads: number;
@@ -148,6 +150,7 @@ export class RdbExport {
 
   #add({ db, keyspace }: Cursor, handle: number, isReplaced: boolean): boolean {
     const { first, last } = this.ownership;
+    this.keys++;
     if (db === 0 && last - first + 1 < slotCount) {
       // A split or merge leaves copies of another shard's keys here.
       const slot = slotOfRecord(keyspace, handle);
