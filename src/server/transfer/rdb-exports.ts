@@ -116,7 +116,7 @@ class LocalReader implements RdbReader {
   }
 
   #isSliceOver({ backlogBytes }: RdbExport): boolean {
-    const sliceMs = backlogBytes > backlogBytesMax ? 2 * limits.turnMsMax : 2 * limits.imageMsPerTurn;
+    const sliceMs = backlogBytes > backlogBytesMax ? 2 * limits.turnMsMax : limits.imageMsPerTurn;
     return this.#clock.monotonicMs() - this.#sliceStartMs >= sliceMs;
   }
 
