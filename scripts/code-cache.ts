@@ -5,20 +5,16 @@ export function codeCachePath(script: string): string {
   return `${script}.${process.version}-${process.platform}-${process.arch}.cache`;
 }
 
-/** Joins the code caches of all chunks. The result begins with the start and end offsets of each, as 32-bit integers. */
+/** Joins the code caches of all chunks. The result begins with the offset of each and of the end, as 32-bit integers. */
 export function joinCodeCaches(caches: readonly Buffer[]): Buffer {
-  const offsets = Buffer.alloc(8 * caches.length);
-  let end = offsets.length;
-  for (const [index, cache] of caches.entries()) {
-    offsets.writeUInt32LE(end, 8 * index);
-    end += cache.length;
-    offsets.writeUInt32LE(end, 8 * index + 4);
-  }
-  return Buffer.concat([offsets, ...caches]);
+  const offsets = new Uint32Array(caches.length + 1);
+  offsets[0] = offsets.byteLength;
+  for (const [index, cache] of caches.entries()) offsets[index + 1] = offsets[index]! + cache.length;
+  return Buffer.concat([new Uint8Array(offsets.buffer), ...caches]);
 }
 
-/** Reads the code cache of one chunk from the result of `joinCodeCaches`. */
-export function readCodeCache(read: RangeReader, index: number): Buffer {
-  const offsets = read(8 * index, 8 * index + 8);
-  return read(offsets.readUInt32LE(0), offsets.readUInt32LE(4));
+/** Returns a function that reads the code cache of one of `count` chunks from the result of `joinCodeCaches`. */
+export function codeCacheReader(read: RangeReader, count: number): (index: number) => Buffer {
+  const offsets = new Uint32Array(new Uint8Array(read(0, 4 * (count + 1))).buffer);
+  return (index) => read(offsets[index]!, offsets[index + 1]!);
 }

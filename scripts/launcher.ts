@@ -1,5 +1,5 @@
 import { type ChunkFunction, type ChunkPlace, type RangeReader, runChunks } from "./chunk-loader.ts";
-import { codeCachePath, readCodeCache } from "./code-cache.ts";
+import { codeCachePath, codeCacheReader } from "./code-cache.ts";
 
 /**
  * Runs the bundled `kvorum` program, with its precompiled bytecode if that was built for this version of
@@ -19,15 +19,22 @@ const { Script } = process.getBuiltinModule("node:vm");
 
 const filename = join(import.meta.dirname, BUNDLE_NAME);
 const readSource = open(filename);
-const readCache = existsSync(codeCachePath(filename)) ? open(codeCachePath(filename)) : undefined;
-runChunks("./main.js", compile, createRequire(filename), import.meta.dirname);
+const cache = codeCachePath(filename);
+const readCache = existsSync(cache) && codeCacheReader(open(cache), Object.keys(CHUNK_PLACES).length);
+const require = createRequire(filename);
+runChunks(
+  "./main.js",
+  compile,
+  (name) => process.getBuiltinModule(name) ?? require(name),
+  import.meta.dirname,
+);
 
 function compile(name: string): ChunkFunction {
   const { index, start, end, lineOffset } = CHUNK_PLACES[name]!;
   return new Script(readSource(start, end).toString("latin1"), {
     filename,
     lineOffset,
-    ...(readCache && { cachedData: readCodeCache(readCache, index) }),
+    ...(readCache && { cachedData: readCache(index) }),
   }).runInThisContext();
 }
 
