@@ -8,7 +8,7 @@ import { askEach, type SendCommand } from "./cluster-keys.ts";
 /** The COUNT argument of each SCAN. */
 const scanCount = 1_000;
 /** The limits on the number of keys in a group and on the approximate total size of their values. */
-const groupKeysMax = 512;
+const groupKeysMax = 1_024;
 const groupBytesMax = 2_097_152; // 2 MiB
 /**
  * Larger values are read in pages, because DUMP would block the server's other clients and the whole value

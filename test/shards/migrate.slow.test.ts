@@ -41,10 +41,10 @@ for (const redirect of ["forward", "moved"])
     const url = `redis://127.0.0.1:${source.port}`;
     assert.match(outputOf(await runAt(cluster, "n1.1", "import", url)), /^copied 16000 keys/);
     assert.match(outputOf(await runAt(cluster, "n1", "import", url, "--verify")), /^16000 keys are the same/);
-    // Each shard has about 8,000 keys. With `redirect moved`, the keys of a batch would need the same slot.
+    // Each shard has about 8,000 keys.
     const stats = String(await callAt(cluster, "n1", "INFO", "commandstats"));
     const writes = Number(/cmdstat_session\|id:calls=(\d+)/.exec(stats)?.[1]);
-    assert.equal(writes < 7_000, redirect === "forward", `${writes} writes`);
+    assert.ok(writes < 7_000, `${writes} writes`);
   });
 
 for (const redirect of ["forward", "moved"])

@@ -9,7 +9,7 @@ import { mirroredDatabases, refusalToEmpty, requireDatabase, totalOf } from "../
 import { documentIn } from "../documents.ts";
 import { InFlightWrites } from "../in-flight-writes.ts";
 import { type Group, groupsOf } from "../key-pages.ts";
-import { KeyWriter } from "../key-writer.ts";
+import { copyOf, KeyWriter } from "../key-writer.ts";
 import { isTooLarge } from "../pages.ts";
 import { isModuleDump, readValue } from "../read-value.ts";
 import { hasRoundedNumber } from "../rounding.ts";
@@ -64,6 +64,7 @@ export class KeyTransfer {
   readonly #leased: SourceLeases | undefined;
   readonly #inFlight = new InFlightWrites();
   readonly #batches: WriteBatches;
+  readonly #acceptsString = (bytes: number): boolean => this.#batches.accepts("SET", bytes);
   readonly #patcher = new CollectionPatcher();
   readonly #readers = new Map<number, SendCommand>();
 
@@ -259,7 +260,8 @@ export class KeyTransfer {
     const [found, there] = isComparing
       ? await this.#findBoth(db, group, source)
       : [await findKeys(source, group), undefined];
-    for (const [i, key] of group.keys.entries()) {
+    for (let i = 0; i < found.length; i++) {
+      const key = group.keys[i]!;
       const from = found[i]!;
       // The key has been deleted or has expired since SCAN returned it.
       if (isAbsent(from)) continue;
@@ -294,7 +296,7 @@ export class KeyTransfer {
       return;
     }
     // SET takes the destination half as long as RESTORE.
-    const text = this.#batches.accepts("SET", dump.length) ? plainStringIn(dump) : undefined;
+    const text = shortStringIn(dump, this.#acceptsString);
     const command = text === undefined ? "RESTORE" : "SET";
     this.#batches.add(db, { command, key, value: text ?? dump, deadline: Math.max(0, deadline), settle });
   }
@@ -428,14 +430,19 @@ function isRestorable(dump: Reply): dump is Buffer {
   return !isModuleDump(dump) || !isFilterDump(dump, 0, dump.length);
 }
 
-/** Returns the string in a payload, or undefined if it has another type or an unknown version. */
-function plainStringIn(dump: Buffer): Buffer | undefined {
+/** Returns the string in a payload, or undefined if it is too long, or has another type or an unknown version. */
+function shortStringIn(dump: Buffer, isShort: (bytes: number) => boolean): Buffer | undefined {
   if (dump[0] !== valueTypes.string || dialectOfDump(dump, dump.length) === undefined) return undefined;
-  const input = new RdbInput(dump, 1, dump.length - dumpFooterBytes);
-  if (!input.hasTexts(1)) return undefined;
-  input.text(input.first);
-  return input.first.bytes.subarray(input.first.from, input.first.to);
+  const { first } = input;
+  input.bytes = dump;
+  input.at = 1;
+  input.end = dump.length - dumpFooterBytes;
+  if (!input.hasTexts(1) || !isShort(input.textLength())) return undefined;
+  input.text(first);
+  return copyOf(first.bytes, first.from, first.to);
 }
+
+const input = new RdbInput(Buffer.alloc(0), 0, 0);
 
 /**
  * Whether RESTORE could silently drop a stream's idempotent IDs, as it does before engine version 11, or round a number in a document.
