@@ -23,11 +23,6 @@ export interface SendCommand {
   readonly pipeline?: (commands: Commands) => Promise<Reply[]>;
 }
 
-/** Sends independent commands, and resolves with their replies. */
-export function askEach(ask: SendCommand, commands: Commands): Promise<Reply[]> {
-  return ask.pipeline?.(commands) ?? Promise.all(commands.map((words) => ask(words)));
-}
-
 /** Sends one command to database `db`. Resolves with the reply, which may be an error. */
 export type Call = (db: number, words: readonly RequestArgument[]) => Promise<Reply>;
 

@@ -2,9 +2,9 @@ import { KvorumError } from "../base/errors.ts";
 import { systemClock } from "../platform/clock.ts";
 import type { Reply } from "../protocol/reply.ts";
 import { dumpFooterBytes } from "../rdb/dump.ts";
-import { askEach, type SendCommand } from "./cluster-keys.ts";
+import type { SendCommand } from "./cluster-keys.ts";
 import { Fingerprint } from "./fingerprint.ts";
-import type { Group } from "./key-pages.ts";
+import { askEach, type Group } from "./key-pages.ts";
 import { readValue, tooLarge } from "./read-value.ts";
 
 /**

@@ -3,7 +3,7 @@ import { chunkNodeBytes } from "../engine/structures/strings/string-reader.ts";
 import { type Reply, ReplyError } from "../protocol/reply.ts";
 import { isStagingName } from "../protocol/staging-name.ts";
 import { visible } from "../remote/escape.ts";
-import { askEach, type SendCommand } from "./cluster-keys.ts";
+import type { Commands, SendCommand } from "./cluster-keys.ts";
 
 /** The COUNT argument of each SCAN. */
 const scanCount = 1_000;
@@ -17,6 +17,11 @@ const groupBytesMax = 2_097_152; // 2 MiB
 export const valueBytesMax = 1_048_576; // 1 MiB
 /** The assumed size of a value if the server does not support MEMORY USAGE. */
 const unknownBytes = 16_384; // 16 KiB
+
+/** Sends independent commands, and resolves with their replies. */
+export function askEach(ask: SendCommand, commands: Commands): Promise<Reply[]> {
+  return ask.pipeline?.(commands) ?? Promise.all(commands.map((words) => ask(words)));
+}
 
 /** Yields the keys of a database, one SCAN page at a time, without the staging keys of imports. */
 export async function* pagesOf(ask: SendCommand): AsyncGenerator<readonly Buffer[], void, undefined> {

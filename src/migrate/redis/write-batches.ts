@@ -1,6 +1,6 @@
 import { limits } from "../../base/limits.ts";
 import { systemClock } from "../../platform/clock.ts";
-import { importScript } from "../../protocol/import-script.ts";
+import { importScript } from "../../protocol/commands/import-script.ts";
 import { keySlot } from "../../protocol/key-slot.ts";
 import { ReplyError } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { argumentsOf, type EngineClient, newestClient } from "../../../../test/support/engine/harness.ts";
-import { importScript } from "../../../protocol/import-script.ts";
+import { importScript } from "../../../protocol/commands/import-script.ts";
 import { keySlot } from "../../../protocol/key-slot.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { applyTransaction } from "../../executor/apply-transaction.ts";

@@ -1,10 +1,10 @@
 import { copyBytes } from "../../../base/words.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { Command } from "../../../protocol/commands/definition.ts";
+import { importScript } from "../../../protocol/commands/import-script.ts";
 import { maySpread, shardScopeOf } from "../../../protocol/commands/sharding.ts";
 import { SlotSpan, slotOfPattern } from "../../../protocol/commands/slot-span.ts";
 import { commandOf, commands, execCommand } from "../../../protocol/commands/table.ts";
-import { importScript } from "../../../protocol/import-script.ts";
 import { keySlot } from "../../../protocol/key-slot.ts";
 import type { ApplyContext } from "../../storage/keys/apply-context.ts";
 import type { Waiters } from "../waiters/waiters.ts";
