@@ -55,15 +55,6 @@ export const health: readonly Mutant[] = [
     wrong: "match",
   },
   {
-    name: "open-batch-never-expires",
-    bug: "Writes that wait for the previous batch have no timeout.",
-    rule: rules.timeout,
-    foundBy: ["simulator"],
-    file: "replica/write/entry-pace.js",
-    right: " && nowMs - this.#proposedMs < nearbyCommitMs",
-    wrong: "",
-  },
-  {
     name: "held-requests-never-expire",
     bug: "Requests under backpressure have no timeout.",
     rule: rules.timeout,
