@@ -32,6 +32,7 @@ test("an import deletes its spool after one pass, after two passes and after a f
   const source: KeySource = {
     isWhole: false,
     databases: async () => new Map([[1, 1]]),
+    hasDatabase: async () => true,
     open: () => (words) => cluster.ask(0, words),
     keys: () => cluster.keys(0),
     writes: async () => "unchanged",

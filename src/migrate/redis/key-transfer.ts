@@ -35,8 +35,8 @@ export interface KeySource {
   readonly isWhole: boolean;
   /** Returns the current key count of each non-empty database. */
   databases(): Promise<Databases>;
-  /** Whether a database exists, even if it is empty. Absent for a file, which does not record that. */
-  hasDatabase?(db: number): Promise<boolean>;
+  /** Whether a database exists, even if it is empty. */
+  hasDatabase(db: number): Promise<boolean>;
   /** Returns a function that sends key commands to database `db`. */
   open(db: number): SendCommand;
   /** Lists the keys of a database, page by page. */
@@ -388,7 +388,7 @@ export class KeyTransfer {
     // List the databases again, so that one that has just received its first keys is not treated as empty.
     const databases = await this.#databases();
     const sourceHas = async (db: number): Promise<boolean> =>
-      databases.has(db) || (this.#source.hasDatabase?.(db) ?? cluster.isKvorum);
+      databases.has(db) || this.#source.hasDatabase(db);
     const only = this.#source.isWhole ? undefined : databases;
     for (const db of await mirroredDatabases(cluster, sourceHas, only)) {
       const ask: SendCommand = databases.has(db) ? this.#source.open(db) : async () => 0;
