@@ -68,13 +68,21 @@ export function answeredError(reply: ReplyError, isInDoubt: boolean): KvClientEr
   const applied = appliedBy(code) ?? "no";
   const isProven = !isInDoubt || applied === "yes" || definite.test(message);
   const text = withDatabaseHint(message, databaseOption);
-  return new KvClientError(
-    code,
-    text,
-    isProven ? applied : "maybe",
-    text === message ? {} : { cause: reply },
-  );
+  const options = text === message ? {} : { cause: reply };
+  const error = new KvClientError(code, text, isProven ? applied : "maybe", options);
+  if (!isProven) refusedRetries.add(error);
+  return error;
 }
+
+/**
+ * Whether an error rejects the retry of a write whose earlier attempt may have been applied. `applied` does not tell
+ * this for a script, since it is "maybe" after most errors of the first attempt too.
+ */
+export function isRefusedRetry(error: KvClientError): boolean {
+  return refusedRetries.has(error);
+}
+
+const refusedRetries = new WeakSet<KvClientError>();
 
 /** If the server has denied access to a database, says how to select another, in place of any earlier hint. */
 export function withDatabaseHint(message: string, how: string): string {
@@ -107,7 +115,11 @@ export function refusedError(error: ConnectionError, isInDoubt: boolean): KvClie
   const { message } = error;
   const { code } = new ReplyError(message);
   const applied = isInDoubt ? "maybe" : (appliedBy(code) ?? "no");
-  return new KvClientError(code, withDatabaseHint(message, databaseOption), applied, { cause: error });
+  const refusal = new KvClientError(code, withDatabaseHint(message, databaseOption), applied, {
+    cause: error,
+  });
+  if (isInDoubt) refusedRetries.add(refusal);
+  return refusal;
 }
 
 /**

@@ -1,22 +1,32 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { FaultProxy } from "../../../test/client/fault-proxy.ts";
 import { LiveServer } from "../../../test/support/server/live-server.ts";
+import { until } from "../../../test/support/until.ts";
 import { lowerLimits } from "../../../test/support/with-limits.ts";
-import { ClusterKeys } from "../cluster-keys.ts";
+import { ClusterKeys, isUnknownOutcome } from "../cluster-keys.ts";
 import { InFlightWrites } from "../in-flight-writes.ts";
 import { type KeyWrite, WriteBatches } from "./write-batches.ts";
 
 const deadline = 4_102_444_800_000;
 
-/** Starts a server, and returns a client of the default user and one of a user with these ACL rules. */
-async function start(t: TestContext, rules: string = "~* +@all"): Promise<[ClusterKeys, ClusterKeys]> {
+/** Starts a server. Returns a client of the default user, one of a user with these ACL rules, and the latter's proxy. */
+async function start(
+  t: TestContext,
+  rules: string = "~* +@all",
+): Promise<[ClusterKeys, ClusterKeys, FaultProxy]> {
   const node = await LiveServer.start({ databases: 2 });
-  const target = { addresses: [{ host: "127.0.0.1", port: node.port }], db: 0 };
-  const admin = new ClusterKeys({ ...target, username: undefined, password: undefined });
-  const user = new ClusterKeys({ ...target, username: "importer", password: "secret" });
-  t.after(() => Promise.all([admin.close(), user.close()]).then(() => node[Symbol.asyncDispose]()));
+  const proxy = await FaultProxy.before(node.port);
+  const targetAt = ({ port }: { port: number }) => ({ addresses: [{ host: "127.0.0.1", port }], db: 0 });
+  const admin = new ClusterKeys({ ...targetAt(node), username: undefined, password: undefined });
+  const user = new ClusterKeys({ ...targetAt(proxy), username: "importer", password: "secret" });
+  t.after(async () => {
+    await Promise.all([admin.close(), user.close()]);
+    await proxy[Symbol.asyncDispose]();
+    await node[Symbol.asyncDispose]();
+  });
   await admin.ask(0, ["ACL", "SETUSER", "importer", "on", ">secret", ...rules.split(" ")]);
-  return [admin, user];
+  return [admin, user, proxy];
 }
 
 type Write = Partial<Omit<KeyWrite, "key">> & { readonly key: string; readonly db?: number };
@@ -108,3 +118,32 @@ test("a full store returns all keys", async (t) => {
   assert.equal(String(await admin.ask(0, ["CONFIG", "SET", "maxmemory", 1])), "OK");
   assert.deepEqual([(await write(user, numbered(20)))[1].length, await admin.size(0)], [20, 0]);
 });
+
+for (const [when, change, code] of [
+  ["its retry is denied", ["ACL", "SETUSER", "importer", "-eval"], "NOPERM"],
+  ["the store is full", ["CONFIG", "SET", "maxmemory", 1], ""],
+] as const)
+  test(`a batch whose reply is lost is not written again if ${when}`, async (t) => {
+    const [admin, user, proxy] = await start(t);
+    await user.ask(0, ["SET", "k0", "old"]);
+    proxy.begin("hold");
+    const settle = t.mock.fn<KeyWrite["settle"]>();
+    const inFlight = new InFlightWrites();
+    const batches = new WriteBatches(user, inFlight);
+    for (const key of ["k0", "k1"].map((name) => Buffer.from(name)))
+      batches.add(0, { command: "SET", key, value: key, deadline: 0, settle });
+    await until(async () => (await admin.size(0)) === 2);
+    await admin.ask(0, ["SET", "k0", "newer"]);
+    await admin.ask(0, change);
+    proxy.begin("kill");
+    proxy.begin("none");
+    if (code === "") await inFlight.end();
+    else
+      await assert.rejects(
+        inFlight.end(),
+        (error) => isUnknownOutcome(error) && String(error).includes(code),
+      );
+    const results = settle.mock.calls.map((call) => call.arguments[0]);
+    assert.deepEqual(results, code === "" ? [true, true] : []);
+    assert.equal(String(await admin.ask(0, ["GET", "k0"])), "newer");
+  });

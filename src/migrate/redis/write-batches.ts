@@ -1,10 +1,12 @@
 import { limits } from "../../base/limits.ts";
+import { KvClientError } from "../../client/errors.ts";
 import { systemClock } from "../../platform/clock.ts";
 import { importScript } from "../../protocol/commands/import-script.ts";
 import { keySlot } from "../../protocol/key-slot.ts";
 import { ReplyError } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
 import { ownerOf, type ShardInfo } from "../../protocol/shard-map.ts";
+import { RefusedRetry } from "../../remote/cluster-client.ts";
 import type { ClusterKeys } from "../cluster-keys.ts";
 import type { InFlightWrites } from "../in-flight-writes.ts";
 
@@ -15,7 +17,10 @@ export interface KeyWrite {
   readonly value: Buffer;
   /** The expiry time in Unix milliseconds, or 0 for no TTL. */
   readonly deadline: number;
-  /** Called once. If the key was not written, it must write the key separately and report any error. */
+  /**
+   * Called once, unless the outcome of the batch is unknown. If the key was not written, it must write the key
+   * separately and report any error.
+   */
   readonly settle: (isWritten: boolean) => Promise<void> | void;
 }
 
@@ -37,7 +42,7 @@ const conclusiveKeys = 16;
 
 /**
  * Combines the writes of small keys. A batch is one call of `importScript`, so it is applied exactly once like any other
- * write. A batch reports no errors: the keys that it has not written are returned to the caller.
+ * write. The keys that it has not written are returned to the caller. If its outcome is unknown, `inFlight` fails.
  */
 export class WriteBatches {
   readonly #cluster: ClusterKeys;
@@ -119,6 +124,13 @@ export class WriteBatches {
     if (deadline !== 0) for (const write of writes) words.push(write.deadline);
     this.#cluster.writtenDatabases.add(db);
     const reply = await this.#cluster.call(db, words);
+    // Separate writes would have new sequence numbers, so the server could not detect them as duplicates.
+    if (reply instanceof RefusedRetry)
+      throw new KvClientError(
+        "UNKNOWN_OUTCOME",
+        `run the import again: ${this.#cluster.name} refuses the retry of a batch of keys (${reply.message})`,
+        "maybe",
+      );
     const failed = reply instanceof ReplyError ? [...writes.keys()] : (reply as readonly number[]);
     const wasMisrouted = reply instanceof ReplyError && (await this.#refreshShards(shards, reply));
     if (!wasMisrouted && failed.length === writes.length && failed.length >= conclusiveKeys)
