@@ -1,4 +1,5 @@
 import { X509Certificate } from "node:crypto";
+import { formatAddress, parseAddressOrPath } from "../base/address.ts";
 import { KvorumError } from "../base/errors.ts";
 import { limits } from "../base/limits.ts";
 import type { KvClient } from "../client/api/client.ts";
@@ -49,6 +50,8 @@ export class ClusterKeys {
   readonly writtenDatabases: Set<number> = new Set();
   readonly #target: Target;
   readonly #clients = new Map<number, Promise<KvClient>>();
+  /** The client that connected first. */
+  #first: KvClient | undefined;
   /** The name of the cluster in error messages. */
   name: string;
   readonly #isLinearizable: boolean;
@@ -203,12 +206,17 @@ export class ClusterKeys {
     if (this.#destroyed !== undefined) throw this.#destroyed;
     const known = this.#clients.get(db);
     if (known !== undefined) return known;
+    // The member that the target names may have failed since the first client discovered the others.
+    const names = new Set([...this.#target.addresses.map(formatAddress), ...(this.#first?.nodes ?? [])]);
     const client = openClient(
-      { ...this.#target, db },
+      { ...this.#target, addresses: [...names].map((name) => parseAddressOrPath(name)!), db },
       { timeoutMs: callMs, silenceMs, readFrom: "leader", isLinearizable: this.#isLinearizable },
     );
     this.#clients.set(db, client);
-    client.catch(() => this.#clients.delete(db));
+    client.then(
+      (open) => (this.#first ??= open),
+      () => this.#clients.delete(db),
+    );
     return client;
   }
 }
@@ -216,10 +224,10 @@ export class ClusterKeys {
 /** Returns the advice for a refused command, or "". */
 function adviceOf(words: readonly RequestArgument[], { code }: ReplyError): string {
   const key = words[words[0] === "EVAL" ? 3 : 1];
-  if (!Buffer.isBuffer(key) || !isStagingName(key, 0, key.length)) return "";
+  const isStaged = Buffer.isBuffer(key) && isStagingName(key, 0, key.length);
   if (code === "OOM")
-    return "; replacing a large key needs room for both its old and its new value: raise the memory limit, or delete the key first";
-  if (code !== "NOPERM") return "";
+    return `; raise the memory limit and run the command again${isStaged ? ". Replacing a large key needs room for both its old and its new value" : ""}`;
+  if (code !== "NOPERM" || !isStaged) return "";
   return "; a large value is built in a staging key: allow +eval +@keyspace, and the names KEY:kvorum-import:*";
 }
 
