@@ -10,7 +10,7 @@ export interface NewFile<Result> {
   readonly isForced: boolean;
   /** Writes the content. */
   readonly fill: (out: DiskFile) => Promise<void>;
-  /** Verifies the temporary file. It is renamed to its final name only if this resolves. */
+  /** Called with the complete temporary file, which gets its final name only if this resolves. */
   readonly check: (partial: string) => Promise<Result>;
 }
 

@@ -118,6 +118,7 @@ function summary(report: ImportReport, seconds: number, isFollowing: boolean): s
     );
   if (removed > 0) parts.push(`${removed} removed because they are not in the source`);
   if (expired > 0) parts.push(`${expired} ${expired === 1 ? "has" : "have"} expired`);
-  if (problemCount + skipped.length > 0) parts.push(`${problemCount + skipped.length} not copied`);
+  if (problemCount > 0) parts.push(`${problemCount} not copied`);
+  if (skipped.length > 0) parts.push("the copy is incomplete");
   return parts.join("; ");
 }

@@ -13,9 +13,12 @@ export interface Progress {
  */
 export async function progressBar(what: string): Promise<Progress> {
   if (process.stderr.isTTY !== true) return { update() {}, stop() {} };
-  const { SingleBar } = await import("cli-progress");
+  const { Format, SingleBar } = await import("cli-progress");
   const bar = new SingleBar({
-    format: `${what} {bar} {percentage} %, {eta_formatted} left`,
+    format: `${what} {bar} {percentage} %{eta_formatted}`,
+    // The library passes a placeholder text until it has an estimate.
+    formatTime: (seconds, ...rest) =>
+      typeof seconds === "number" ? `, ${Format.TimeFormat(seconds, ...rest)} left` : "",
     barCompleteChar: "█",
     barIncompleteChar: "░",
     clearOnComplete: true,
