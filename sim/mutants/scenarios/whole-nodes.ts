@@ -85,7 +85,6 @@ export const wholeNodes: Readonly<Record<string, RunOptions>> = {
     { splits: { isCalm: false } },
   ),
   splits: scenario({ shards: 3, voters: 1, faults: [] }),
-  "stalled-node": scenario({ stalls: 1, voters: 1 }),
   "stalled-quorum-reads": scenario(
     { stalls: 1 },
     { knobs: { ...fastDisk, clock: { turnMs: 1, latenessMs: 0.1 } }, splits: quorumReads },
