@@ -585,6 +585,20 @@ for (const role of ["follower", "leader"] as const) {
     });
 }
 
+test("a busy leader collects writes until the other members have committed its batches without its disk", () => {
+  const node = Node.withSession(true);
+  node.lead(2);
+  const earlier = [node.write(), node.write(), node.write()];
+  const batch = node.write("v".repeat(20_000));
+  assert.equal(batch.isProposed, false);
+  for (const each of earlier) {
+    each.beginApplying(1);
+    each.endApplying("applied");
+  }
+  node.resume();
+  assert.ok(batch.isProposed);
+});
+
 test("a busy follower does not hold back a large batch", () => {
   const node = Node.withSession(true);
   for (let i = 0; i < 3; i++) node.reply(node.write().sequence);
