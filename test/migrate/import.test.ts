@@ -21,6 +21,20 @@ test("a running Redis is imported with all types, databases and TTLs", redis, as
   assert.deepEqual([code, stdout, stderr], [0, `${count} keys are the same\n`, ""]);
 });
 
+test("an import compares only the groups of keys that the cluster has", redis, async () => {
+  await using source = await startRedis();
+  await using target = await LiveServer.start();
+  await using from = connect(source.port, 0);
+  await using to = connect(target.port, 0);
+  await from.mset("a", "1", "b", "2");
+  await to.set("other", "1");
+  const url = `redis://127.0.0.1:${source.port}`;
+  assert.match((await importFrom(url, target.port)).stdout, /^copied 2 keys/);
+  assert.doesNotMatch(await to.info("commandstats"), /cmdstat_dump/);
+  await to.del("a");
+  assert.match((await importFrom(url, target.port)).stdout, /^copied 1 key .*; 1 was there already/);
+});
+
 test("a single database is imported over TLS and with a password", redis, async () => {
   using folder = new TemporaryFolder();
   const [cert, key] = [join(folder.path, "certificate.pem"), join(folder.path, "key.pem")];

@@ -98,7 +98,8 @@ export class KeyTransfer {
       const writes = await source.writes();
       const filled = new Set<number>();
       for (const db of databases.keys()) if ((await cluster.size(db)) > 0) filled.add(db);
-      const copy: Work = (db, group, ask) => this.#copy(db, group, ask, filled.has(db));
+      const copy: Work = async (db, group, ask) =>
+        this.#copy(db, group, ask, filled.has(db) && (await this.#mayHaveAny(db, group)));
       await this.#forEachKey("copying", databases, copy, names);
       if (writes !== undefined && writes === (await source.writes())) return;
       const { copied, same } = report;
@@ -253,6 +254,11 @@ export class KeyTransfer {
       await Promise.all(Array.from({ length: readers }, read));
       await this.#inFlight.end();
     }
+  }
+
+  /** Whether the destination may have any of the keys. It cannot tell with one command if they are in different shards. */
+  async #mayHaveAny(db: number, { keys }: Group): Promise<boolean> {
+    return (await this.#parts.cluster.call(db, ["EXISTS", ...keys])) !== 0;
   }
 
   async #copy(db: number, group: Group, source: SendCommand, isComparing: boolean): Promise<void> {
