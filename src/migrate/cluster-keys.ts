@@ -1,5 +1,5 @@
 import { X509Certificate } from "node:crypto";
-import { formatAddress, parseAddressOrPath } from "../base/address.ts";
+import { parseAddressOrPath } from "../base/address.ts";
 import { KvorumError } from "../base/errors.ts";
 import { limits } from "../base/limits.ts";
 import type { KvClient } from "../client/api/client.ts";
@@ -206,18 +206,32 @@ export class ClusterKeys {
     if (this.#destroyed !== undefined) throw this.#destroyed;
     const known = this.#clients.get(db);
     if (known !== undefined) return known;
-    // The member that the target names may have failed since the first client discovered the others.
-    const names = new Set([...this.#target.addresses.map(formatAddress), ...(this.#first?.nodes ?? [])]);
-    const client = openClient(
-      { ...this.#target, addresses: [...names].map((name) => parseAddressOrPath(name)!), db },
-      { timeoutMs: callMs, silenceMs, readFrom: "leader", isLinearizable: this.#isLinearizable },
-    );
+    const client = this.#open(db);
     this.#clients.set(db, client);
     client.then(
       (open) => (this.#first ??= open),
       () => this.#clients.delete(db),
     );
     return client;
+  }
+
+  /**
+   * Connects at the addresses of the target, or else at those of the members that the first client has discovered.
+   * The target comes first, because behind a tunnel the advertised addresses can lead to other servers.
+   */
+  async #open(db: number): Promise<KvClient> {
+    const openAt = (addresses: Target["addresses"]): Promise<KvClient> =>
+      openClient(
+        { ...this.#target, addresses, db },
+        { timeoutMs: callMs, silenceMs, readFrom: "leader", isLinearizable: this.#isLinearizable },
+      );
+    try {
+      return await openAt(this.#target.addresses);
+    } catch (error) {
+      const isRefused = error instanceof ConnectionError && error.code === "REFUSED";
+      if (isRefused || this.#first === undefined) throw error;
+      return openAt(this.#first.nodes.map((name) => parseAddressOrPath(name)!));
+    }
   }
 }
 
@@ -227,7 +241,8 @@ function adviceOf(words: readonly RequestArgument[], { code }: ReplyError): stri
   const isStaged = Buffer.isBuffer(key) && isStagingName(key, 0, key.length);
   if (code === "OOM")
     return `; raise the memory limit and run the command again${isStaged ? ". Replacing a large key needs room for both its old and its new value" : ""}`;
-  if (code !== "NOPERM" || !isStaged) return "";
+  if (code !== "NOPERM") return "";
+  if (!isStaged) return "; grant this permission and run the command again";
   return "; a large value is built in a staging key: allow +eval +@keyspace, and the names KEY:kvorum-import:*";
 }
 

@@ -15,3 +15,21 @@ test("an import reaches another database after the only member that it was given
   const values = [await keys.ask(0, ["GET", "key"]), await keys.ask(3, ["GET", "key"])];
   assert.deepEqual(values.map(String), ["first", "second"]);
 });
+
+test("an import does not write to another server at the address that its destination advertises", async (t) => {
+  await using other = await Cluster.start("n1");
+  await using cluster = await Cluster.startWith(["--announce", other.clientsOf("n1")], "n1");
+  const connections = async () =>
+    /total_connections_received:(\d+)/.exec(String(await observer.call("INFO")))![1];
+  const observer = await other.client("n1");
+  const before = await connections();
+  const keys = new ClusterKeys({
+    addresses: [cluster.addressOf("n1")],
+    username: undefined,
+    password: undefined,
+    db: 0,
+  });
+  t.after(() => keys.destroy("the test is over"));
+  for (const db of [0, 3]) await keys.ask(db, ["SET", "key", "value"]);
+  assert.equal(await connections(), before);
+});
