@@ -213,6 +213,7 @@ test("only short aggregations and lists of tags share a log entry with their pip
     ["FT.AGGREGATE g * GROUPBY 1 @few", 5],
     ["FT.TAGVALS g few", 1],
     ["FT.TAGVALS g many", 5],
+    [`FT.AGGREGATE g @few:{new*} GROUPBY 1 @few APPLY strlen("${"x".repeat(4_000)}") AS size`, 5],
   ] as const)
     assert.equal(await entriesFor(query), entries, query);
 });

@@ -15,18 +15,16 @@ import type { State } from "../../state/state.ts";
 import { wordsAfterName } from "./handler.ts";
 import { findTagField } from "./tag-values.ts";
 
-/**
- * These functions predict whether a query needs more than a few slices. A short one shares the log entry of the writes
- * that are pipelined with it, whereas the writes after a long one wait for its reply.
- */
+// The exported functions predict whether a query needs more than a few slices. A short one shares the log entry of the
+// writes that are pipelined with it, whereas the writes after a long one wait for its reply.
 
 export function isLongSearch(state: State, args: Arguments): boolean {
   return predict(state, args, (index) => hasMoreCandidates(index, args, parseRequest, shortCandidatesMax));
 }
 
-/** The work for each row grows with the steps of the aggregation, and thus with its arguments. */
+/** The work for each row grows with the steps and expressions of the aggregation, and thus with its size. */
 export function isLongAggregation(state: State, args: Arguments): boolean {
-  const rowsMax = Math.floor((shortCandidatesMax * argumentsPerTest) / args.count);
+  const rowsMax = Math.floor((shortCandidatesMax * bytesPerTest) / (args.to - args.from));
   return predict(state, args, (index) => hasMoreCandidates(index, args, parseAggregation, rowsMax));
 }
 
@@ -69,5 +67,5 @@ function hasMoreCandidates(
 const shortQueryBytesMax = 16_384;
 /** Testing this many documents, or listing as many tags, takes a few milliseconds. */
 const shortCandidatesMax = 2_000;
-/** This many arguments of an aggregation cost about as much for each row as the test of one document. */
-const argumentsPerTest = 2;
+/** This many bytes of an aggregation, about two arguments, cost as much for each row as the test of one document. */
+const bytesPerTest = 24;
