@@ -13,7 +13,8 @@ const listItem = /^(?:\d|(?:normal|replica|slave|pubsub)$)/i;
  * Rewrites arguments that Commander would misread. `-h HOST` becomes `--connect HOST`, for compatibility with
  * redis-cli. `--` is inserted before the command run by `kvorum lock` or `kvorum lease`, so that Commander
  * does not parse its options. Flags of redis-server that kvorum also has are joined with their arguments,
- * and `--config` is inserted before a file that follows `start` or `config check`.
+ * and `--config` is inserted before a file that follows `start` or `config check`. `help` is removed before an
+ * unknown command, so that Commander suggests a similar one.
  */
 export function normalizeArguments(program: Command, args: readonly string[]): string[] {
   const words = [...args];
@@ -25,7 +26,8 @@ export function normalizeArguments(program: Command, args: readonly string[]): s
     if (child !== undefined) {
       command = child;
       if (fileReaders.includes(word) && takesValue(child, "--config")) insertConfigFlag(words, at + 1);
-    } else if (isOption(word)) {
+    } else if (word === "help" && isUnknownCommand(command, words[at + 1])) words.splice(at--, 1);
+    else if (isOption(word)) {
       if (word === "-h") words[at] = meaningOfH(command, words[at + 1]);
       if (takesValue(command, "--config")) joinRedisArguments(words, at);
       if (takesValue(command, words[at]!)) at++;
@@ -59,6 +61,10 @@ function meaningOfH(command: Command, next: string | undefined): string {
 
 function childNamed({ commands }: Command, name: string): Command | undefined {
   return commands.find((child) => child.name() === name);
+}
+
+function isUnknownCommand(parent: Command, word: string | undefined): boolean {
+  return parent.commands.length > 0 && word !== undefined && !isOption(word) && !childNamed(parent, word);
 }
 
 function isOption(word: string): boolean {

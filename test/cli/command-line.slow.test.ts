@@ -99,6 +99,8 @@ test("kvorum --help lists every command, and --version prints the version", asyn
 test("wrong usage exits with 2 and says what is wrong", async () => {
   const cases: readonly (readonly [readonly string[], RegExp])[] = [
     [["strat"], /unknown command 'strat' \(Did you mean start\?\)/],
+    [["help", "improt"], /unknown command 'improt' \(Did you mean import\?\)/],
+    [["member", "help", "ad"], /unknown command 'ad' \(Did you mean add\?\)/],
     [["start", "--lisen", "x"], /unknown option '--lisen' \(Did you mean --listen\?\)/],
     [
       ["start", "--listen"],
