@@ -76,12 +76,12 @@ export async function differenceFrom(
 
 export const missing = "missing in the cluster";
 export const onlyThere = "only in the cluster";
-export const otherValue = "another value in the cluster";
+export const otherValue = "a different value in the cluster";
 
 function deadlineDifference(wanted: number, found: number): string {
   const bothExpire = wanted >= 0 && found >= 0;
   const isSame = bothExpire ? Math.abs(wanted - found) <= expiryToleranceMs : wanted === found;
-  return isSame ? "" : "another time to live in the cluster";
+  return isSame ? "" : "a different TTL in the cluster";
 }
 
 /**

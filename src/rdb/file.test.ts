@@ -73,7 +73,7 @@ test("the delimiter of a diskless transfer may follow the checksum, and nothing 
   const command = "*1\r\n$29\r\n".padEnd(38, "a").concat("\r\n");
   for (const pieceBytes of [1, 7, 1_000]) {
     assert.deepEqual(read(withTail(delimiter), pieceBytes).values, [value, value]);
-    assert.throws(() => read(withTail(delimiter.slice(1)), pieceBytes), /cut off/);
+    assert.throws(() => read(withTail(delimiter.slice(1)), pieceBytes), /truncated/);
     for (const tail of [command, `${delimiter}0`, delimiter + command])
       assert.throws(() => read(withTail(tail), pieceBytes), /continues after its checksum/);
   }
@@ -81,7 +81,7 @@ test("the delimiter of a diskless transfer may follow the checksum, and nothing 
 
 test("a damaged or truncated file is rejected", () => {
   const file = write();
-  for (const end of file.keys()) assert.throws(() => read(file.subarray(0, end)), /cut off/);
+  for (const end of file.keys()) assert.throws(() => read(file.subarray(0, end)), /truncated/);
   for (const at of file.keys()) {
     const damaged = Buffer.from(file);
     damaged[at]! ^= 1;

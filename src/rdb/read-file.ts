@@ -77,7 +77,7 @@ export class RdbReader {
   end(): void {
     const input = this.#input;
     const endsInDelimiter = !this.#isPreamble && input.hasBytes(1) && !input.hasBytes(delimiterBytes);
-    if (!this.#isDone || endsInDelimiter) input.refuse("the file is cut off");
+    if (!this.#isDone || endsInDelimiter) input.refuse("the file is truncated");
   }
 
   /** Discards the consumed input and makes space for `count` more bytes, growing the buffer if necessary. */

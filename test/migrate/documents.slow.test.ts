@@ -73,14 +73,14 @@ test("documents are imported from a server and from its export, and verified", a
   );
   for (const source of [`redis://127.0.0.1:${origin.port}`, file]) {
     await ours.mset({ exact, number: "12", large: "" });
-    assert.match((await importFrom(source, target.port, "--verify")).stderr, /^another value .*, 3 keys/);
+    assert.match((await importFrom(source, target.port, "--verify")).stderr, /^a different value .*, 3 keys/);
     await assertSucceeds(importFrom(source, target.port));
     await assertFilled(ours);
     assert.equal(await assertSucceeds(importFrom(source, target.port, "--verify")), "3 keys are the same\n");
     await ours.call("JSON.SET", "large", "$[99999].id", "0");
     assert.match(
       (await importFrom(source, target.port, "--verify")).stderr,
-      /^another value .*, 1 key: "large"/,
+      /^a different value .*, 1 key: "large"/,
     );
   }
 });
@@ -135,7 +135,7 @@ test("a file is imported in every encoding, except for documents that kvorum can
 
   await client.call("JSON.SET", "cbor", "$", '{"a":[0.3],"b":2.0}');
   await client.call("JSON.SET", "nodes", "$[0]", "7.0");
-  assert.match((await importFrom(file, server.port, "--verify")).stderr, /another value .*, 2 keys/);
+  assert.match((await importFrom(file, server.port, "--verify")).stderr, /a different value .*, 2 keys/);
 
   writeFileSync(file, rdbFile({ first: asText("1"), damaged: moduleValue(4, [hex("82 01")]) }));
   assert.match((await importFrom(file, server.port)).stderr, /a JSON document with an incomplete value/);

@@ -61,7 +61,7 @@ test("the same import again writes only what differs, and keeps the order", etcd
   const wrong = await importFrom(url, port, "--verify");
   equal(wrong.stdout, "297 keys are the same, 4 differ\n");
   deepEqual(wrong.stderr.trim().split("\n").sort(), [
-    'another value in the cluster, 2 keys: "k299", "k200"',
+    'a different value in the cluster, 2 keys: "k299", "k200"',
     'only in the cluster, 2 keys: "k202", "only here"',
   ]);
   const again = await importFrom(url, port, "--delete", "--json");

@@ -91,7 +91,7 @@ test("streams with groups round-trip through a file that Redis 7 loads", redis, 
     assert.deepEqual(await client.xpending("s", "g"), pending);
     assert.equal((await importFrom(source, origin.port, "--verify")).stdout, "1 key is the same\n");
     await client.xack("s", "g", "1-1");
-    assert.match((await importFrom(source, origin.port, "--verify")).stderr, /another value/);
+    assert.match((await importFrom(source, origin.port, "--verify")).stderr, /a different value/);
   }
 });
 

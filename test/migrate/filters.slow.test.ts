@@ -53,7 +53,7 @@ test("filters are imported from a server and from its export bit for bit, and ve
     await ours.call("BF.LOADCHUNK", "large", 9_000_000, "x");
     assert.match(
       (await importFrom(source, target.port, "--verify")).stderr,
-      /^another value .*, 1 key: "large"/,
+      /^a different value .*, 1 key: "large"/,
     );
   }
 });

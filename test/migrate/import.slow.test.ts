@@ -96,8 +96,8 @@ test("--verify lists keys that differ or exist on only one side", redis, async (
   assert.equal(code, 1);
   assert.equal(stdout, "47 keys are the same, 4 differ\n");
   assert.deepEqual(stderr.trim().split("\n").sort(), [
-    'another time to live in the cluster, 1 key: "h2"',
-    'another value in the cluster, 1 key: "h1"',
+    'a different TTL in the cluster, 1 key: "h2"',
+    'a different value in the cluster, 1 key: "h1"',
     'missing in the cluster, 1 key: "h3"',
     'only in the cluster, 1 key: "new"',
   ]);
@@ -115,7 +115,7 @@ test("--verify lists keys that differ or exist on only one side", redis, async (
   }
   for (let i = 0; i < 50; i++) await ours.hset(`h${i}`, "name", "Bob");
   const many = await importFrom(url, target.port, "--verify");
-  assert.match(many.stderr, /another value in the cluster, 50 keys: (?:"h\d+", ){23}"h\d+", and 26 more/);
+  assert.match(many.stderr, /a different value in the cluster, 50 keys: (?:"h\d+", ){23}"h\d+", and 26 more/);
 });
 
 test("a killed import resumes, and picks up concurrent writes", redis, async () => {
@@ -179,7 +179,7 @@ test("a wrong file or server is refused with the cause", redis, async () => {
   await once(silent, "listening");
   const silentAddress = `127.0.0.1:${(silent.address() as AddressInfo).port}`;
   const refusals: readonly (readonly [source: string, message: RegExp])[] = [
-    [cut, /cut\.rdb: Bad data format: the file is cut off, at byte \d+\n$/],
+    [cut, /cut\.rdb: Bad data format: the file is truncated, at byte \d+\n$/],
     [flipped, /flipped\.rdb: Bad data format: /],
     [text, /text: Bad data format: this is not an RDB file of Redis or Valkey, at byte 0\n$/],
     [newer, /newer\.rdb: Bad data format: version 99 of the format is newer than 14, which kvorum reads/],

@@ -79,7 +79,7 @@ test(
     await theirs.call("DEBUG", "RELOAD", "NOSAVE");
     assert.deepEqual(await stateOf(theirs), wanted);
     await ours.xack("events", "workers", "9000-1");
-    assert.match((await importFrom(file, target.port, "--verify")).stderr, /^another value/);
+    assert.match((await importFrom(file, target.port, "--verify")).stderr, /^a different value/);
   },
 );
 

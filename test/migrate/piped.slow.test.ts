@@ -61,7 +61,7 @@ test("a download from kvorum is imported from a file, gzip, a pipe and an AOF di
   await ours.flushall();
   for (const [input, error] of [
     [gzipSync(rdb).subarray(0, -4), /^kvorum: standard input: the gzip data is corrupt or truncated/],
-    [Buffer.alloc(0), /^kvorum: standard input: .*cut off/],
+    [Buffer.alloc(0), /^kvorum: standard input: .*truncated/],
     [
       Buffer.concat([rdb.subarray(0, -40), Buffer.from("*2\r\n$3\r\nDE")]),
       /^kvorum: standard input: .*as an AOF does/,

@@ -256,7 +256,7 @@ export class KeyTransfer {
     }
   }
 
-  /** Whether the destination may have any of the keys. It cannot tell with one command if they are in different shards. */
+  /** Whether the destination may have any of the keys. An error reply, such as CROSSSLOT, counts as true. */
   async #mayHaveAny(db: number, { keys }: Group): Promise<boolean> {
     return (await this.#parts.cluster.call(db, ["EXISTS", ...keys])) !== 0;
   }

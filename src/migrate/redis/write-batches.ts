@@ -125,10 +125,10 @@ export class WriteBatches {
     this.#cluster.writtenDatabases.add(db);
     const reply = await this.#cluster.call(db, words);
     // Separate writes would have new sequence numbers, so the server could not detect them as duplicates.
-    if (reply instanceof RefusedRetry)
+    if (reply instanceof RefusedRetry || (reply instanceof ReplyError && reply.code === "UNKNOWN_OUTCOME"))
       throw new KvClientError(
         "UNKNOWN_OUTCOME",
-        `run the import again: ${this.#cluster.name} refuses the retry of a batch of keys (${reply.message})`,
+        `${this.#cluster.name} did not confirm a batch of keys (${reply.message}): run the import again`,
         "maybe",
       );
     const failed = reply instanceof ReplyError ? [...writes.keys()] : (reply as readonly number[]);
