@@ -45,7 +45,7 @@ const views = {
 } as const;
 
 function Dashboard() {
-  const { failure, info, members, sharding } = useSignal(cluster);
+  const { failure, info, members, bestOverview } = useSignal(cluster);
   const { user, credentials, isAsking } = useSignal(login);
   const { isLoaded } = useSignal(userDatabases);
   const name = viewOf(useHash());
@@ -59,7 +59,7 @@ function Dashboard() {
   const hasConnected = useRef(false);
   hasConnected.current = !isUnauthenticated && (hasConnected.current || info !== undefined);
   const showsView = info !== undefined || ((lacksMetrics || hasConnected.current) && View !== OverviewPage);
-  const health = info && healthOf(members, info, sharding);
+  const health = info && healthOf(members, info, bestOverview?.sharding);
   const isUnreachable = failure !== undefined && !failure.needsLogin && !isUnauthenticated;
   const headline = health ? headlineOf(health) : isUnreachable ? "No member is reachable" : undefined;
   // The title keeps a background tab up to date, whichever view it shows.
@@ -91,7 +91,7 @@ function Dashboard() {
         {info === undefined && isUnreachable && (
           <section class="verdict bad">
             <h1>No member is reachable</h1>
-            <p>Last error: {failure.message}. Retrying.</p>
+            <p>{failure.message} Retrying.</p>
           </section>
         )}
         <UnfinishedWork isHidden={isUnauthenticated} />

@@ -6,24 +6,43 @@ import type {
   Text,
   Value,
 } from "../../src/http/api.ts";
+import { linkTo } from "./links.ts";
 import { login } from "./login.ts";
 
 const noResponse = -1;
+/** The limit for a request and its response. It is three times the time after which a member gives up on a command. */
+const timeoutMs = 30_000;
+/** Matches the error replies of a member or cluster that is unavailable for the moment. */
+const temporaryErrors = /^(?:CLUSTERDOWN|NOREPLICAS|LOADING|BUSY|TRYAGAIN|NOT_LEADER|UNKNOWN_OUTCOME) /;
 
-/** An API request that was rejected or did not reach a member. */
+/** An API request that was rejected or did not reach a member, or an error reply. */
 export class Failure extends Error {
-  readonly needsLogin: boolean;
   /** The HTTP status code, `noResponse`, or 0 if the failure is not that of an HTTP request. */
   readonly status: number;
+  readonly refusal: Refusal | undefined;
 
-  constructor(message: string, needsLogin = false, status = 0) {
+  constructor(message: string, status = 0, refusal?: Refusal) {
     super(message);
     this.status = status;
-    this.needsLogin = needsLogin;
+    this.refusal = refusal;
+  }
+
+  get needsLogin(): boolean {
+    return this.refusal?.needsLogin === true;
   }
 
   get isUnreachable(): boolean {
     return this.status === noResponse;
+  }
+
+  /** Whether a later attempt can succeed, possibly at another member. */
+  get isTemporary(): boolean {
+    return this.isInDoubt || temporaryErrors.test(this.message);
+  }
+
+  /** Whether the commands may have been executed nevertheless. */
+  get isInDoubt(): boolean {
+    return this.isUnreachable || this.status >= 500 || this.message.startsWith("UNKNOWN_OUTCOME ");
   }
 }
 
@@ -35,45 +54,56 @@ export class Conflict extends Failure {
 }
 
 /**
- * Sends an API request to a member. `base` is "" for the member that served the dashboard, otherwise a URL
- * such as "http://127.0.0.1:8380/".
+ * Sends an API request to the member at `base`, and passes the response to `read`. Rejects with `Failure` if the
+ * member refuses it, or stops responding before `read` has finished.
  */
-export async function ask(base: string, path: string, options: RequestInit = {}): Promise<Response> {
+async function exchange<T>(
+  base: string,
+  path: string,
+  options: RequestInit,
+  read: (response: Response) => Promise<T>,
+): Promise<T> {
   const { credentials } = login;
+  const link = linkTo(base);
   const headers = { ...(credentials && { authorization: `Basic ${credentials}` }), ...options.headers };
-  let response: Response;
+  const signal = AbortSignal.any([link.signal, options.signal ?? AbortSignal.timeout(timeoutMs)]);
   try {
-    response = await fetch(`${base}api/${path}`, { cache: "no-store", ...options, headers });
+    const response = await fetch(`${base}api/${path}`, { cache: "no-store", ...options, headers, signal });
+    if (response.ok) return await read(response);
+    const { status } = response;
+    const refusal = (await response.json().catch(() => undefined)) as Refusal | undefined;
+    const reason = refusal?.error ?? `the response had HTTP status ${status}`;
+    throw new Failure(status >= 500 ? `${link.name} is unavailable: ${reason}.` : reason, status, refusal);
   } catch (error) {
-    const isLate = error instanceof DOMException && error.name === "TimeoutError";
-    throw new Failure(isLate ? "the request timed out" : "this member cannot be reached", false, noResponse);
+    if (error instanceof Failure) throw error;
+    throw new Failure(
+      `${link.name} ${signal.aborted ? "is not responding" : "cannot be reached"}.`,
+      noResponse,
+    );
   }
-  if (response.ok) return response;
-  const refusal = (await response.json().catch(() => undefined)) as Refusal | undefined;
-  throw new Failure(
-    refusal?.error ?? `the response had HTTP status ${response.status}`,
-    refusal?.needsLogin,
-    response.status,
-  );
 }
 
-/** Verifies the user name and password with a member, then stores them. Rejects with `Failure`. */
-export async function logIn(base: string, user: string, password: string): Promise<void> {
+/** Sends an API request, and resolves with its JSON response. A `signal` replaces the default timeout. */
+export function ask<T>(base: string, path: string, options: RequestInit = {}): Promise<T> {
+  return exchange(base, path, options, (response) => response.json() as Promise<T>);
+}
+
+/** Verifies the user name and password with the first member that responds, then stores them. Rejects with `Failure`. */
+export async function logIn(bases: readonly string[], user: string, password: string): Promise<void> {
   const credentials = btoa(
     String.fromCharCode(...new TextEncoder().encode(`${user || "default"}:${password}`)),
   );
   const request = post(commandsOf(0, [["PING"]]));
-  try {
-    await ask(base, "commands", {
-      ...request,
-      headers: { ...request.headers, authorization: `Basic ${credentials}` },
-    });
-  } catch (error) {
-    throw error instanceof Failure && error.status === 401
-      ? new Failure("Invalid user name or password.")
-      : error;
+  const headers = { ...request.headers, authorization: `Basic ${credentials}` };
+  for (const base of bases) {
+    const failure = await ask(base, "commands", { ...request, headers }).then(
+      () => undefined,
+      (error: Failure) => error,
+    );
+    if (failure === undefined) return login.keep(credentials);
+    if (failure.status === 401) throw new Failure("Invalid user name or password.");
+    if (!failure.isTemporary || base === bases.at(-1)) throw failure;
   }
-  login.keep(credentials);
 }
 
 export type Argument = Text | number;
@@ -84,8 +114,7 @@ export async function callAll(
   db: number,
   commands: readonly (readonly Argument[])[],
 ): Promise<readonly Value[]> {
-  const response = await ask(base, "commands", post(commandsOf(db, commands)));
-  return ((await response.json()) as CommandsResponse).replies;
+  return (await ask<CommandsResponse>(base, "commands", post(commandsOf(db, commands)))).replies;
 }
 
 /** Executes one command. Rejects with `Failure` if the reply is an error. */
@@ -123,15 +152,16 @@ export async function readLines<Line>(
   signal: AbortSignal,
   onLine: (line: Line) => void,
 ): Promise<void> {
-  const response = await ask(base, path, { ...post(body), signal });
-  let rest = "";
-  const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
-  for (let part = await reader.read(); !part.done; part = await reader.read()) {
-    const lines = part.value.split("\n");
-    lines[0] = rest + lines[0];
-    rest = lines.pop()!;
-    for (const line of lines) onLine(JSON.parse(line) as Line);
-  }
+  await exchange(base, path, { ...post(body), signal }, async (response) => {
+    let rest = "";
+    const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
+    for (let part = await reader.read(); !part.done; part = await reader.read()) {
+      const lines = part.value.split("\n");
+      lines[0] = rest + lines[0];
+      rest = lines.pop()!;
+      for (const line of lines) onLine(JSON.parse(line) as Line);
+    }
+  });
 }
 
 export function isError(value: Value): value is { readonly error: string } {

@@ -1,14 +1,16 @@
 import type {
   ClusterEvent,
   ClusterInfo,
+  Layout,
   MemberDetails,
   Overview,
   Sample,
-  Sharding,
 } from "../../src/http/api.ts";
 import { Signal } from "../parts/signal.ts";
-import { ask, Failure } from "./ask.ts";
+import type { Failure } from "./ask.ts";
+import { linkTo } from "./links.ts";
 import { login } from "./login.ts";
+import { Source } from "./source.ts";
 
 /** What the dashboard knows about one member. */
 export interface MemberState {
@@ -23,75 +25,6 @@ export interface MemberState {
 }
 
 const pollIntervalMs = 1_000;
-const timeoutMs = 2_500;
-/** A member's last response is treated as stale after this many milliseconds. */
-const staleMs = 3_500;
-/**
- * After a member rejects the credentials, polling pauses for this many milliseconds or until the credentials
- * change.
- */
-const refusedMs = 30_000;
-const keptMs = 900_000;
-
-/** Polls one address. The member at that address is identified by the ID in its responses. */
-class Source {
-  readonly base: string;
-  overview: Overview | undefined;
-  respondedAt = 0;
-  failure: Failure | undefined;
-  samples: readonly Sample[] = [];
-  events = new Map<string, ClusterEvent>();
-  #lastEvent = 0;
-  #refused = { credentials: "", untilMs: 0 };
-  #isPolling = false;
-
-  constructor(base: string) {
-    this.base = base;
-  }
-
-  get isFresh(): boolean {
-    return this.overview !== undefined && performance.now() - this.respondedAt < staleMs;
-  }
-
-  async ask(): Promise<void> {
-    const { credentials } = login;
-    const isRefused = credentials === this.#refused.credentials && performance.now() < this.#refused.untilMs;
-    if (this.#isPolling || isRefused) return;
-    this.#isPolling = true;
-    this.#refused.untilMs = 0;
-    try {
-      const since = this.samples.at(-1)?.atMs ?? 0;
-      const path = `overview?since=${since}&event=${this.#lastEvent}`;
-      const response = await ask(this.base, path, { signal: AbortSignal.timeout(timeoutMs) });
-      this.#take((await response.json()) as Overview);
-      this.failure = undefined;
-    } catch (error) {
-      this.failure = error instanceof Failure ? error : new Failure("the response was interrupted");
-      if (this.failure.needsLogin) this.overview = undefined;
-      if (this.failure.status === 401)
-        this.#refused = { credentials, untilMs: performance.now() + refusedMs };
-    }
-    this.#isPolling = false;
-  }
-
-  #take(overview: Overview): void {
-    const before = this.overview;
-    // If a different member now responds at this address, or the same one has restarted, event numbers start
-    // over. Reset the cursor so that the next poll fetches all events.
-    const isAnother = before !== undefined && before.id !== overview.id;
-    const isRestarted = before !== undefined && before.startedMs !== overview.startedMs;
-    if (isAnother) {
-      this.samples = [];
-      this.events.clear();
-    }
-    this.overview = overview;
-    this.respondedAt = performance.now();
-    this.#lastEvent = isAnother || isRestarted ? 0 : overview.lastEvent;
-    const fresh = [...this.samples, ...overview.samples];
-    this.samples = fresh.filter(({ atMs }) => atMs > overview.nowMs - keptMs);
-    for (const happening of overview.events) this.events.set(happening.key, happening);
-  }
-}
 
 /**
  * The cluster state, merged from all members that this browser can reach. The dashboard keeps working while
@@ -99,28 +32,33 @@ class Source {
  */
 class Cluster extends Signal {
   readonly #sources = new Map<string, Source>([["", new Source("")]]);
-  #isPolling = false;
 
   start(): void {
-    login.listen(() => void this.#pollAll());
-    setInterval(() => void this.#pollAll(), pollIntervalMs);
-    void this.#pollAll();
+    const pollAll = (): void => {
+      for (const source of this.#sources.values()) void this.#poll(source);
+    };
+    login.listen(pollAll);
+    setInterval(pollAll, pollIntervalMs);
+    pollAll();
   }
 
-  /** The most authoritative overview: the one with the highest term, preferring the leader's. */
+  /** The most authoritative overview. Undefined without permission for INFO. */
   get bestOverview(): Overview | undefined {
-    const overviews = this.#fresh.map(({ overview }) => overview!);
-    const rank = ({ role, cluster }: Overview): number => cluster.term * 2 + (role === "leader" ? 1 : 0);
-    return overviews.sort((a, b) => rank(b) - rank(a))[0];
+    return this.#responding.find(({ overview }) => overview !== undefined)?.overview;
   }
 
   get info(): ClusterInfo | undefined {
     return this.bestOverview?.cluster;
   }
 
+  /** The most authoritative layout, which every user may see. */
+  get layout(): Layout | undefined {
+    return this.#responding[0]?.layout;
+  }
+
   /** The shards of the cluster. `info` and `members` describe only the one that served the dashboard. */
-  get sharding(): Sharding | undefined {
-    return this.bestOverview?.sharding;
+  get sharding(): Layout["sharding"] {
+    return this.layout?.sharding;
   }
 
   get isSharded(): boolean {
@@ -135,7 +73,7 @@ class Cluster extends Signal {
   /** The error to display when no member has provided an overview. */
   get failure(): Failure | undefined {
     if (this.bestOverview !== undefined) return undefined;
-    const failures = [...this.#sources.values()].map(({ failure }) => failure);
+    const failures = [...this.#responding, ...this.#sources.values()].map(({ failure }) => failure);
     return failures.find((one) => one?.needsLogin) ?? failures.find((one) => one !== undefined);
   }
 
@@ -145,7 +83,7 @@ class Cluster extends Signal {
     const ids = info.length > 0 ? info.map(({ id }) => id) : self === undefined ? [] : [self.id];
     return ids.map((id) => {
       const about = info.find((one) => one.id === id);
-      const answering = this.#fresh.find(({ overview }) => overview!.id === id);
+      const answering = this.#sourceOf(id);
       const last = answering ?? [...this.#sources.values()].find(({ overview }) => overview?.id === id);
       return {
         ...{ id, info: about, overview: answering?.overview, samples: last?.samples ?? [] },
@@ -171,51 +109,66 @@ class Cluster extends Signal {
     return [...found.values()].sort((a, b) => b.atMs - a.atMs || b.number - a.number);
   }
 
-  /**
-   * The base URL for key commands: the leader's if this browser can reach it, otherwise that of any
-   * responding member.
-   */
+  /** The base URL for key commands: the leader's if this browser can reach it, otherwise that of a responding member. */
   get base(): string {
-    const leader = this.members.find(
-      ({ id, overview }) => id === this.info?.leader && overview !== undefined,
-    );
-    return leader?.base ?? this.#fresh[0]?.base ?? "";
+    return this.bases[0]!;
   }
 
-  /**
-   * The members that this browser can query, for data that each member has on its own. Without the INFO
-   * permission, only the member that served the dashboard is known.
-   */
+  /** The base URLs of all known members, in the order in which to try them. */
+  get bases(): readonly string[] {
+    return [...new Set([...this.#responding.map(({ base }) => base), ...this.#sources.keys()])];
+  }
+
+  /** The members that this browser can query, for data that each member has on its own. */
   get reachable(): readonly { readonly id: string; readonly base: string }[] {
-    const answering = this.members.filter(({ overview }) => overview !== undefined);
-    if (answering.length === 0) return [{ id: "this node", base: "" }];
-    return answering.map(({ id, base = "" }) => ({ id, base }));
+    const found = this.#memberIds.flatMap((id) => {
+      const base = this.#sourceOf(id)?.base;
+      return base === undefined ? [] : { id, base };
+    });
+    return found.length > 0 ? found : [{ id: linkTo(this.base).id ?? "this node", base: this.base }];
   }
 
-  get #fresh(): readonly Source[] {
-    return [...this.#sources.values()].filter(({ isFresh }) => isFresh);
+  /** The IDs of the members that are missing from `reachable`. */
+  get unreachable(): readonly string[] {
+    return this.#memberIds.filter((id) => this.#sourceOf(id) === undefined);
   }
 
-  async #pollAll(): Promise<void> {
-    if (this.#isPolling) return;
-    this.#isPolling = true;
-    const sources = [...this.#sources.values()];
-    const answers = sources.map((source) => source.ask().then(() => this.changed()));
-    // Wait at most one polling interval, so that an unresponsive member does not delay the others.
-    await Promise.race([Promise.all(answers), new Promise((resolve) => setTimeout(resolve, pollIntervalMs))]);
-    this.#discoverMembers();
-    this.#isPolling = false;
+  #sourceOf(id: string): Source | undefined {
+    return this.#responding.find(({ layout }) => layout?.id === id);
+  }
+
+  /** The IDs of the members that have joined. */
+  get #memberIds(): readonly string[] {
+    return this.layout?.cluster.members.flatMap(({ id, isAwaited }) => (isAwaited ? [] : id)) ?? [];
+  }
+
+  /** The responding members, the most authoritative first: by term, and the leader before the others. */
+  get #responding(): readonly Source[] {
+    const rank = ({ layout }: Source): number =>
+      layout === undefined ? -1 : layout.cluster.term * 2 + (layout.role === "leader" ? 1 : 0);
+    return [...this.#sources.values()]
+      .filter(({ isResponding }) => isResponding)
+      .sort((a, b) => rank(b) - rank(a));
+  }
+
+  /** Polls a member, and then at once any others that have become known. */
+  async #poll(source: Source): Promise<void> {
+    await source.poll();
+    // A member that is only busy gets more time if there is no other one.
+    if (source.failure?.isUnreachable && this.#responding.length > 0) linkTo(source.base).abortPending();
+    for (const base of this.#otherAddresses.map(baseOf).filter((one) => !this.#sources.has(one))) {
+      this.#sources.set(base, new Source(base));
+      void this.#poll(this.#sources.get(base)!);
+    }
     this.changed();
   }
 
-  /** Starts polling any other members that advertise an HTTP address. */
-  #discoverMembers(): void {
-    const own = this.#sources.get("")!.overview?.id;
-    for (const { id, http } of this.info?.members ?? []) {
-      if (http === undefined || id === own) continue;
-      const base = baseOf(http);
-      if (!this.#sources.has(base)) this.#sources.set(base, new Source(base));
-    }
+  /** The HTTP addresses of all members but the one that served the dashboard, which names them even before a login. */
+  get #otherAddresses(): readonly string[] {
+    const others = this.layout?.cluster.members.filter(({ id }) => id !== linkTo("").id);
+    return (
+      others?.flatMap(({ http }) => http ?? []) ?? this.#sources.get("")!.failure?.refusal?.addresses ?? []
+    );
   }
 }
 

@@ -30,9 +30,9 @@ class UserDatabases extends Signal {
   async #load(): Promise<void> {
     const { credentials } = login;
     if (this.isLoaded) return;
-    const user = await ask(cluster.base, "user", { signal: AbortSignal.timeout(timeoutMs) })
-      .then((response) => response.json() as Promise<UserInfo>)
-      .catch(() => undefined);
+    const user = await ask<UserInfo>(cluster.base, "user", { signal: AbortSignal.timeout(timeoutMs) }).catch(
+      () => undefined,
+    );
     if (credentials !== login.credentials) return;
     this.allowed = user?.databases;
     this.#credentials = credentials;

@@ -7,6 +7,8 @@ import { Signal } from "../parts/signal.ts";
 class Login extends Signal {
   /** Whether the login dialog is open. */
   isAsking = false;
+  /** The number of logins and logouts. It tells a new login from an earlier one with the same credentials. */
+  logins = 0;
   #credentials = sessionStorage.getItem("credentials") ?? "";
 
   /** The user name and password, encoded for HTTP Basic authentication. Empty if no user is logged in. */
@@ -40,6 +42,7 @@ class Login extends Signal {
 
   keep(credentials: string): void {
     this.#credentials = credentials;
+    this.logins++;
     sessionStorage.setItem("credentials", credentials);
     this.changed();
   }

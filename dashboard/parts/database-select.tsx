@@ -8,13 +8,11 @@ interface DatabaseSelectProps {
   readonly disabled?: boolean;
 }
 
-const defaultDatabases = 16;
 const databasesMax = 256;
 
-/** A drop-down list of the user's databases. Without the INFO permission, it lists all that may exist. */
+/** A drop-down list of the user's databases. While their number is not known, it lists all that may exist. */
 export function DatabaseSelect({ db, choose, disabled = false }: DatabaseSelectProps) {
-  const { bestOverview } = useSignal(cluster);
-  const length = bestOverview ? (bestOverview.databases ?? defaultDatabases) : databasesMax;
+  const length = useSignal(cluster).layout?.databases ?? databasesMax;
   return (
     <select
       {...{ "aria-label": "Database", value: db, disabled }}

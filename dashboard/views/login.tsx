@@ -51,5 +51,5 @@ function Fields() {
 }
 
 function logInBy(form: FormData): Promise<void> {
-  return logIn(cluster.base, String(form.get("user")), String(form.get("password")));
+  return logIn(cluster.bases, String(form.get("user")), String(form.get("password")));
 }

@@ -25,7 +25,8 @@ function Overview({
 }) {
   const quorums = quorumsOf(members, info);
   const { voters, spare } = quorums;
-  const { sharding, isSharded } = cluster;
+  const { isSharded } = cluster;
+  const sharding = cluster.bestOverview?.sharding;
   const summary =
     voters === 1
       ? `${info.leader} is the only voter.`

@@ -7,6 +7,16 @@
 import type { Alarm } from "../base/health.ts";
 import type { DatabaseUsage } from "../base/memory/database-usage.ts";
 
+/** The part of an overview that every user may see, like the topology in the reply to HELLO. */
+export interface Layout extends Pick<Overview, "id" | "role" | "databases"> {
+  readonly cluster: Pick<ClusterInfo, "term" | "leader"> & {
+    readonly members: readonly Pick<MemberDetails, "id" | "http" | "isAwaited">[];
+  };
+  readonly sharding?: Pick<Sharding, "own" | "isForwarding"> & {
+    readonly shards: readonly Pick<ShardDetails, "shard" | "members">[];
+  };
+}
+
 /**
  * The response to GET /api/overview?since=MS&event=NUMBER: the node's state, its view of the cluster, and the
  * samples and events since an earlier response.
@@ -286,4 +296,8 @@ export interface Refusal {
   readonly error: string;
   /** Whether logging in could make the request succeed. */
   readonly needsLogin: boolean;
+  /** Only from /api/overview, for a user without permission for INFO. */
+  readonly layout?: Layout;
+  /** Only from /api/overview, before a login: the HTTP addresses of the other members. */
+  readonly addresses?: readonly string[];
 }

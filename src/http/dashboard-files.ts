@@ -23,6 +23,12 @@ export function dashboardFile(path: string): { readonly type: string; readonly t
   return { type: file.type, text };
 }
 
+/** Returns the HTTP addresses of the other members. They are no secret, because `dashboardHeaders` lists them too. */
+export function otherDashboards(server: ServerContext): string[] {
+  const others = topologyOf(server)?.members.filter(({ id }) => id !== server.parts.nodeId) ?? [];
+  return others.flatMap(({ http }) => (http === undefined ? [] : formatAddress(http)));
+}
+
 /**
  * Returns the dashboard's security headers. The content security policy allows only its own scripts and
  * connections to cluster members, so data stored in a key can neither inject code nor send anything

@@ -16,9 +16,10 @@ import {
 } from "../server/access/http-login.ts";
 import { etcdHealth, unreadiness } from "../server/cluster/readiness.ts";
 import type { ServerContext } from "../server/context.ts";
+import type { Refusal } from "./api.ts";
 import { describeSender, executeCommands, follow } from "./commands.ts";
 import { Consoles } from "./consoles.ts";
-import { dashboardFile, dashboardHeaders } from "./dashboard-files.ts";
+import { dashboardFile, dashboardHeaders, otherDashboards } from "./dashboard-files.ts";
 import { HttpError } from "./http-error.ts";
 import type { InnerClient } from "./inner-client.ts";
 import { metricsOf } from "./metrics.ts";
@@ -212,8 +213,15 @@ export class HttpServer {
       case "GET /api/overview": {
         const user = await senderOf(this.#server, request, stream);
         const access = permissionOf(this.#server, user);
-        if (access !== "allowed")
-          throw new HttpError(access === "unknown" ? 401 : 403, deniedTexts[access], true);
+        if (access !== "allowed") {
+          // With these details, the dashboard can still switch to another member.
+          const details =
+            access === "unknown"
+              ? { addresses: otherDashboards(this.#server) }
+              : { layout: observer.layout() };
+          const refusal: Refusal = { error: deniedTexts[access], needsLogin: true, ...details };
+          return json(refusal, access === "unknown" ? 401 : 403);
+        }
         const query = new URL(request.url!, "http://node").searchParams;
         return json(observer.overview(user!, Number(query.get("since")), Number(query.get("event"))));
       }

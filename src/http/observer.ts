@@ -9,7 +9,7 @@ import { type MemberInfo, type Topology, topologyOf } from "../server/cluster/to
 import type { ServerContext } from "../server/context.ts";
 import { databaseUsageOf } from "../server/stats/totals.ts";
 import { userLabel } from "../server/stats/user-stats.ts";
-import type { ClusterInfo, MemberDetails, NodeMetrics, Overview } from "./api.ts";
+import type { ClusterInfo, Layout, MemberDetails, NodeMetrics, Overview } from "./api.ts";
 import { indexesFor } from "./indexes.ts";
 import { Journal } from "./journal.ts";
 import { Samples } from "./samples.ts";
@@ -39,6 +39,30 @@ export class Observer {
 
   close(): void {
     for (const timer of this.#timers) timer.cancel();
+  }
+
+  /** Returns the members and shards, without their metrics. */
+  layout(): Layout {
+    const server = this.#server;
+    const { term, leader, members } = clusterOf(server);
+    const sharding = this.#shards.current();
+    return {
+      id: server.parts.nodeId,
+      role: roleOf(server) as Layout["role"],
+      databases: server.engineSettings.databases,
+      cluster: {
+        term,
+        ...(leader !== undefined && { leader }),
+        members: members.map(({ id, http, isAwaited }) => ({ id, isAwaited, ...(http && { http }) })),
+      },
+      ...(sharding && {
+        sharding: {
+          own: sharding.own,
+          isForwarding: sharding.isForwarding,
+          shards: sharding.shards.map(({ shard, members }) => ({ shard, members })),
+        },
+      }),
+    };
   }
 
   /**

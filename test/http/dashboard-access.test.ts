@@ -45,6 +45,7 @@ function loadPage(url: string): Page {
   }).outputFiles![0]!.text;
   return runInNewContext(`${bundle}; page`, {
     ...{ atob, btoa, TextDecoder, TextEncoder, setInterval, clearInterval, structuredClone },
+    ...{ AbortController, AbortSignal, performance },
     location: { hash: "" },
     addEventListener() {},
     sessionStorage: { getItem: () => null, setItem() {} },
