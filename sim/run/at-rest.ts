@@ -51,6 +51,8 @@ export interface AtRestParts {
 const firstWaitMs = 250;
 /** The last wait. All waits together outlast every timeout of a request. */
 const waitMsMax = 32_000;
+/** The keys of one DEL. They must fit into the lowest `longArgumentsBytesMax` of low-limits.ts. */
+const deletedKeysMax = 200;
 
 /**
  * The last phase of a run, after all clients have closed their connections. It deletes all data, and checks that each
@@ -133,7 +135,7 @@ async function deleteData({ engine, server }: RestingMember, command: "DEL" | "F
   for (const db of used.filter((db) => command === "DEL" || (db > 0 && db === etcdDatabase))) {
     const keys = await send(db, "KEYS", "*");
     // A large DEL is replicated in parts, so it must end before the member's session is closed below.
-    if (Array.isArray(keys) && keys.length > 0) await send(db, "DEL", ...(keys as Buffer[]));
+    while (Array.isArray(keys) && keys.length > 0) await send(db, "DEL", ...keys.splice(0, deletedKeysMax));
   }
   for (const { db } of keyspaces) if (history.isKept(db)) void send(db, "ETCD", "STOPHISTORY");
   for (const { name } of engine.indexes.all) void send(0, "FT.DROPINDEX", name);
