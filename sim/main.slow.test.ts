@@ -60,7 +60,7 @@ test("a wrong history ends with 1 and shows the operation that does not fit", ()
   assert.equal(status, 1);
   assert.match(stdout, /✗ linearizability/);
   assert.match(stdout, /✗ b get x → nothing \[2, 3\] {4}it would have been answered "1"/);
-  assert.match(stdout, /violations?\. sim\/README\.md/);
+  assert.match(stdout, /violations?\. sim\/checkers\/README\.md/);
 });
 
 test("what is no history ends with 2 and one line", () => {

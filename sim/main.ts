@@ -84,7 +84,7 @@ program
 
 program
   .command("check")
-  .description("check a history of client operations, one per line (see sim/README.md)")
+  .description("check a history of client operations, one per line (see sim/history/README.md)")
   .argument("<file>", "FILE.jsonl")
   .action(async (file: string) => {
     if (!(await checkFile(file, console.log))) process.exitCode = exitCodes.found;

@@ -16,8 +16,8 @@ test("docs/reference/configuration.md matches the setting definitions: if not, r
   assert.equal(readFileSync(configurationPath, "utf8"), configurationPage());
 });
 
-test("docs/internals/testing.md names each fault of the simulator and of real clusters", () => {
-  const page = readFileSync(join(root, "docs/internals/testing.md"), "utf8");
+test("test/README.md names each fault of the simulator and of real clusters", () => {
+  const page = readFileSync(join(root, "test/README.md"), "utf8");
   const columns = page.split("\n").map((line) => line.split("|"));
   const missing = (names: readonly string[], column: number): string[] =>
     names.filter((name) => !columns.some((cells) => cells[column]?.includes(`\`${name}\``)));
@@ -25,7 +25,7 @@ test("docs/internals/testing.md names each fault of the simulator and of real cl
 });
 
 test("each name in the table of faults is a simulator fault, a chaos fault or a test file", () => {
-  const page = readFileSync(join(root, "docs/internals/testing.md"), "utf8");
+  const page = readFileSync(join(root, "test/README.md"), "utf8");
   const table = page.split("\n## ").find((section) => section.startsWith("Fault coverage"))!;
   const files = ["src", "test"].flatMap((folder) =>
     readdirSync(join(root, folder), { recursive: true, encoding: "utf8" }).map((path) => join(folder, path)),

@@ -19,7 +19,9 @@ export async function checkFile(path: string, print: (text: string) => void): Pr
     for (const { text } of violations) print(`\n${indented(text)}\n`);
   }
   print(
-    count === 0 ? "Nothing is wrong." : `${plural(count, "violation")}. sim/README.md explains the rules.`,
+    count === 0
+      ? "Nothing is wrong."
+      : `${plural(count, "violation")}. sim/checkers/README.md explains the rules.`,
   );
   return count === 0;
 }

@@ -11,7 +11,7 @@ import {
   type Reply,
 } from "./history.ts";
 
-/** A history file has one operation per line, as JSON. sim/README.md shows an example of each type. */
+/** A history file has one operation per line, as JSON. sim/history/README.md shows each type. */
 
 const bytes = z.string().regex(/^[\0-\xff]*$/, "a character beyond U+00FF is no byte");
 const whole = z.int().nonnegative();

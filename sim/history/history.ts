@@ -1,7 +1,7 @@
 /**
  * A history records the requests of clients and the replies that they received, in the form that the checkers
- * in sim/checkers read. history-file.ts defines the file format, and sim/README.md has an example of each
- * type.
+ * in sim/checkers read. history-file.ts defines the file format, and sim/history/README.md has an example
+ * of each type.
  *
  * Values are byte strings with one character (up to U+00FF) per byte. Replies are those of Redis. A command
  * with several keys (MGET, MSET, multi-key DEL) or two effects on one key (GETSET, GETDEL, GETEX) is recorded

@@ -1,6 +1,6 @@
 import type { Mutant } from "./mutant.ts";
 
-/** Bugs in merges. docs/internals/sharding.md has the rules that they break. */
+/** Bugs in merges. src/shards/README.md has the rules that they break. */
 export const merges: readonly Mutant[] = [
   {
     name: "stale-map-sweeps-merged-keys",

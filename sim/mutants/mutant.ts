@@ -28,7 +28,7 @@ export interface Mutant extends Patch {
   /** The rule that the bug breaks, with its source. */
   readonly rule: string;
   /**
-   * The point of the checklist of known mistakes in sim/README.md. Absent if the rule is kvorum's
+   * The point of the checklist of known mistakes in sim/mutants/README.md. Absent if the rule is kvorum's
    * own.
    */
   readonly point?: number;

@@ -1,6 +1,6 @@
 import type { Mutant } from "./mutant.ts";
 
-/** Bugs in splits. docs/internals/sharding.md has the rules that they break. */
+/** Bugs in splits. src/shards/README.md has the rules that they break. */
 export const shards: readonly Mutant[] = [
   {
     name: "write-after-freeze",

@@ -1,7 +1,7 @@
 /**
  * Coverage points: rare states that the code reports by calling `reached`. The outer key is the source file
  * that reports the point, and the inner key is the point's name. `of` lists the related checklist items in
- * sim/README.md (by number) or simulator faults (by name). `is` describes the state from the view
+ * sim/mutants/README.md (by number) or simulator faults (by name). `is` describes the state from the view
  * of the reporting member. A simulator run over many seeds fails if any point is never reached (see
  * sim/README.md).
  */

@@ -7,7 +7,7 @@ interface Votes {
 }
 
 /**
- * Point 22 of the checklist in sim/README.md: a leader has the votes of a majority of the voters
+ * Point 22 of the checklist in sim/mutants/README.md: a leader has the votes of a majority of the voters
  * in the last configuration in its own log, committed or not (thesis 4.1).
  */
 export class Elected implements Checker {

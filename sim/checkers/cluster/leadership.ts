@@ -16,7 +16,7 @@ interface Office {
 const apartMs = 20;
 
 /**
- * Points 1, 5 and 21 of the checklist in sim/README.md. A leader advances its commit index only
+ * Points 1, 5 and 21 of the checklist in sim/mutants/README.md. A leader advances its commit index only
  * to entries of its own term (paper 5.4.2). It steps down if it has not heard from a majority of voters in
  * time, before the others can elect a new leader. It also steps down once it is no longer a voter (thesis
  * 4.2.2). Times are on the process's own clock, without its pauses.

@@ -14,7 +14,7 @@ export interface AppendedConfiguration {
 }
 
 /**
- * Point 2 of the checklist in sim/README.md: a leader makes one membership change at a time
+ * Point 2 of the checklist in sim/mutants/README.md: a leader makes one membership change at a time
  * (thesis 4.1), and none before an entry of its own term is committed (Ongaro 2015). Otherwise two
  * configurations with disjoint majorities could be in effect.
  */

@@ -11,7 +11,7 @@ interface Stored {
 }
 
 /**
- * Points 2 and 25 of the checklist in sim/README.md: a node uses the last configuration in its
+ * Points 2 and 25 of the checklist in sim/mutants/README.md: a node uses the last configuration in its
  * log, committed or not, or that of its snapshot if the log has none (thesis 4.1). A snapshot contains the
  * configuration that was committed at its index.
  */

@@ -41,7 +41,7 @@ interface Memory {
 }
 
 /**
- * Points 3 to 5 of the checklist in sim/README.md. No node starts a term without pre-votes from
+ * Points 3 to 5 of the checklist in sim/mutants/README.md. No node starts a term without pre-votes from
  * others. A node rejects a pre-vote while it is leader or has recently heard from a leader with a majority,
  * and otherwise decides by term and log alone. As a result, no node disrupts a healthy cluster and nothing
  * prevents an unhealthy one from electing. Every request gets a response.

@@ -13,7 +13,7 @@ export interface ReadPoint {
 }
 
 /**
- * Point 11 of the checklist in sim/README.md: a linearizable read sees everything that was
+ * Point 11 of the checklist in sim/mutants/README.md: a linearizable read sees everything that was
  * committed on any node when it was requested (thesis 6.4). This is stricter than what a client can observe,
  * so it detects an invalid ReadIndex round even if no client missed a write.
  */

@@ -20,7 +20,7 @@ interface Wait {
 }
 
 /**
- * Point 10 of the checklist in sim/README.md: a leader that waits for a member to install a
+ * Point 10 of the checklist in sim/mutants/README.md: a leader that waits for a member to install a
  * snapshot keeps sending it. Every transfer ends, successfully or not, and the member is then probed again
  * (dgraph#2707).
  */

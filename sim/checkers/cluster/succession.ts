@@ -21,7 +21,7 @@ interface HandOver {
 }
 
 /**
- * Point 13 of the checklist in sim/README.md: during a leadership transfer, the leader accepts no
+ * Point 13 of the checklist in sim/mutants/README.md: during a leadership transfer, the leader accepts no
  * new entries, tells the target to campaign once it has caught up, and aborts after an election timeout
  * (thesis 3.10).
  */
