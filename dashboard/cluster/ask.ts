@@ -6,6 +6,7 @@ import type {
   Text,
   Value,
 } from "../../src/http/api.ts";
+import { shown } from "../parts/text.ts";
 import { linkTo } from "./links.ts";
 import { login } from "./login.ts";
 
@@ -120,14 +121,23 @@ export async function callAll(
 /** Executes one command. Rejects with `Failure` if the reply is an error. */
 export async function call(base: string, db: number, ...words: readonly Argument[]): Promise<Value> {
   const [reply = null] = await callAll(base, db, [words]);
-  if (isError(reply)) throw failureOf(reply);
+  if (isError(reply)) throw failureOf(reply, words);
   return reply;
 }
 
-/** Converts an error reply. It omits the digest and line of a script, which users of the dashboard have not written. */
-export function failureOf({ error }: { readonly error: string }): Failure {
-  const message = error.replace(/ script: \w+, on @user_script:\d+\.$/, "");
-  return new Failure(message.replace(/^ERR ACL failure in script:/, "NOPERM"));
+/**
+ * Converts the error reply to `command`. It omits the digest and line of a script, which users of the dashboard have not
+ * written, and says what the user lacks if a key is denied.
+ */
+export function failureOf({ error }: { readonly error: string }, command?: readonly Argument[]): Failure {
+  const message = error
+    .replace(/ script: \w+, on @user_script:\d+\.$/, "")
+    .replace(/^ERR ACL failure in script:/, "NOPERM");
+  if (command === undefined || message !== "NOPERM No permissions to access a key")
+    return new Failure(message);
+  const [name, , keyCount, ...rest] = command.map(shown);
+  const keys = /^EVAL/.test(name!) ? rest.slice(0, Number(keyCount)).join(", ") : "this key";
+  return new Failure(`${message}: the user needs a key pattern that allows ${name} on ${keys}`);
 }
 
 /**

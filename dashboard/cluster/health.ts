@@ -25,7 +25,8 @@ const silentMsMax = 2_000;
 export function isMemberUp(member: MemberState, leader: string | undefined): boolean {
   const { id, info, overview } = member;
   if (info?.isAwaited) return false;
-  if (info?.link !== undefined) return info.link !== "lost" && (info.silentMs ?? 0) <= silentMsMax;
+  if (info?.link !== undefined)
+    return info.link !== "lost" && info.isConnected !== false && (info.silentMs ?? 0) <= silentMsMax;
   return overview !== undefined || (info?.isConnected ?? id === leader);
 }
 

@@ -1,4 +1,6 @@
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useMemo, useState } from "preact/hooks";
+import { Failure } from "../cluster/ask.ts";
+import { clock } from "./format.ts";
 
 export interface Loaded<T> {
   /** The latest result, which remains while the next one loads. Undefined until the first has arrived. */
@@ -7,6 +9,10 @@ export interface Loaded<T> {
   reload(): void;
   /** Replaces `data` until the next result arrives. */
   update(data: T): void;
+}
+
+interface State<T> extends Pick<Loaded<T>, "data" | "error"> {
+  readonly loadedMs: number;
 }
 
 /**
@@ -18,10 +24,7 @@ export function useLoad<T>(
   inputs: readonly unknown[],
   pollMs?: number,
 ): Loaded<T> {
-  const [state, setState] = useState<Pick<Loaded<T>, "data" | "error">>({
-    data: undefined,
-    error: undefined,
-  });
+  const [state, setState] = useState<State<T>>({ data: undefined, error: undefined, loadedMs: 0 });
   const [reloads, setReloads] = useState(0);
   useEffect(() => {
     let isWanted = true;
@@ -29,9 +32,9 @@ export function useLoad<T>(
     const run = async (): Promise<void> => {
       try {
         const data = await load(() => isWanted);
-        if (isWanted) setState({ data, error: undefined });
+        if (isWanted) setState({ data, error: undefined, loadedMs: Date.now() });
       } catch (error) {
-        if (isWanted) setState(({ data }) => ({ data, error }));
+        if (isWanted) setState((last) => ({ ...last, error }));
       }
       if (isWanted && pollMs !== undefined) timer = setTimeout(() => void run(), pollMs);
     };
@@ -42,10 +45,18 @@ export function useLoad<T>(
     };
   }, [...inputs, reloads]);
   return {
-    ...state,
+    data: state.data,
+    error: useMemo(() => errorOf(state), [state]),
     reload: () => setReloads((count) => count + 1),
-    update: (data) => setState({ data, error: undefined }),
+    update: (data) => setState({ data, error: undefined, loadedMs: Date.now() }),
   };
+}
+
+/** Adds the age of the data that remains to the error of a request. */
+function errorOf({ data, error, loadedMs }: State<unknown>): unknown {
+  if (data === undefined || !(error instanceof Failure)) return error;
+  const message = `${error.message.replace(/\.$/, "")}. The data shown is from ${clock(loadedMs)}.`;
+  return new Failure(message, error.status, error.refusal);
 }
 
 /** Returns `value` once it has stopped changing, so that a search starts after a pause in typing. */

@@ -166,6 +166,7 @@ function Leases({ memberCount }: { readonly memberCount: number }) {
       <h2>Leases</h2>
       <p class="remark">The holder is the client that last renewed or used the lease.</p>
       <Failed error={error} />
+      <Unreachable />
       <Table
         {...{ rows: data?.leases, error, empty: "There are no leases." }}
         keyOf={({ id }) => id}

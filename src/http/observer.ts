@@ -116,7 +116,9 @@ function clusterOf(server: ServerContext): ClusterInfo {
 }
 
 function memberOf(server: ServerContext, topology: Topology, member: MemberInfo): MemberDetails {
-  const { id, isVoter, client, http, link, silentMs } = member;
+  const { id, isVoter, client, http, silentMs } = member;
+  // A new leader counts the silence of a member from its election, so only a response shows that the member is up.
+  const link = member.link === "online" && member.index === 0 ? "lost" : member.link;
   const { administration, status } = server.replica;
   const { about = "" } = status?.configuration.members.find((one) => one.id === id) ?? {};
   const lag = administration?.lags.get(id);

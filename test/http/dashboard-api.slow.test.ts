@@ -116,7 +116,8 @@ test("with a password, the dashboard sees nothing before login, and then what th
   const get = [["GET", "key"]];
   assert.equal(await served.call(get), "log in to see and change keys");
   assert.match(String(await served.call(get, basic("default:wrong"))), /^invalid username-password pair/);
-  assert.equal((await served.ask("/api/overview"))[0], 401);
+  const anonymous = { error: "log in as a user who may use INFO", needsLogin: true, addresses: [] };
+  assert.deepEqual(await served.ask("/api/overview"), [401, anonymous]);
   assert.deepEqual(await served.call(get, basic("default:secret")), [null]);
   await served.call([["ACL", "SETUSER", "reader", "on", ">word", "+get", "~own:*"]], basic("default:secret"));
   const denied = "NOPERM No permissions to access a key";
@@ -128,7 +129,8 @@ test("with a password, the dashboard sees nothing before login, and then what th
     basic("reader:word"),
   );
   assert.deepEqual(replies, [null, { error: denied }]);
-  assert.equal((await served.ask("/api/overview", basic("reader:word")))[0], 403);
+  const [status, { layout }] = await served.ask<Refusal>("/api/overview", basic("reader:word"));
+  assert.deepEqual([status, Object.keys(layout!)], [403, ["id", "role", "databases", "cluster"]]);
 });
 
 test("a remote user cannot switch to a user without a password", async () => {
