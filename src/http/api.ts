@@ -239,6 +239,15 @@ export interface CommandsRequest {
   readonly commands: readonly (readonly Text[])[];
 }
 
+/**
+ * The body of POST /api/commands/checked, which lets one request read a watched key and then write it. The
+ * first commands must have the replies in `expected`, one each. Otherwise the others are not executed, and have
+ * no replies.
+ */
+export interface CheckedRequest extends CommandsRequest {
+  readonly expected: readonly (Text | number)[];
+}
+
 export interface CommandsResponse {
   readonly replies: readonly Value[];
 }

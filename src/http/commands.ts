@@ -6,7 +6,15 @@ import { type Reply, ReplyError } from "../protocol/reply.ts";
 import type { RequestArgument } from "../protocol/request-encoder.ts";
 import { loginOf, senderOf } from "../server/access/http-login.ts";
 import type { ServerContext } from "../server/context.ts";
-import type { CommandsRequest, CommandsResponse, FollowLine, Text, UserInfo } from "./api.ts";
+import type {
+  CheckedRequest,
+  CommandsRequest,
+  CommandsResponse,
+  FollowLine,
+  Text,
+  UserInfo,
+  Value,
+} from "./api.ts";
 import { HttpError } from "./http-error.ts";
 import { InnerClient } from "./inner-client.ts";
 import { bytesOf, isObject, isText, jsonOf } from "./json.ts";
@@ -19,7 +27,7 @@ export async function executeCommands(
   stream: Stream,
   onBegin: (client: InnerClient) => void,
 ): Promise<CommandsResponse> {
-  const { db = 0, commands } = await readCommandsRequest(server, request, stream);
+  const { db = 0, commands, expected = [] } = await readCommandsRequest(server, request, stream);
   const client = new InnerClient(server, stream, () => client.close(pushes), { spansShards: true });
   const timeoutTimer = server.clock.after(limits.httpCommandMsMax, () => client.close(timedOut));
   const onDisconnect = (): void => client.close();
@@ -27,7 +35,11 @@ export async function executeCommands(
   try {
     onBegin(client);
     await logIn(server, client, request, stream, db);
-    return { replies: (await client.call(argumentsOf(commands))).map(jsonOf) };
+    const execute = async (some: CommandsRequest["commands"]): Promise<Value[]> =>
+      some.length === 0 ? [] : (await client.call(argumentsOf(some))).map(jsonOf);
+    const checked = await execute(commands.slice(0, expected.length));
+    if (!checked.every((reply, i) => isSameReply(reply, expected[i]!))) return { replies: checked };
+    return { replies: [...checked, ...(await execute(commands.slice(expected.length)))] };
   } finally {
     request.socket.off("close", onDisconnect);
     timeoutTimer.cancel();
@@ -117,7 +129,7 @@ async function readCommandsRequest(
   server: ServerContext,
   request: IncomingMessage,
   stream: Stream,
-): Promise<CommandsRequest> {
+): Promise<CommandsRequest & Partial<CheckedRequest>> {
   const body = await readJson(server, request, stream);
   if (!isCommandsRequest(body)) throw noCommands;
   const { access } = server;
@@ -166,14 +178,20 @@ export async function readJson(
 
 function isCommandsRequest(value: unknown): value is CommandsRequest {
   if (!isObject(value)) return false;
-  const { db, commands } = value;
+  const { db, commands, expected = [] } = value;
   return (
+    Array.isArray(expected) &&
+    expected.every((reply) => isText(reply) || typeof reply === "number") &&
     (db === undefined || Number.isSafeInteger(db)) &&
     Array.isArray(commands) &&
     commands.length > 0 &&
     commands.length <= limits.httpCommandsMax &&
     commands.every((words) => Array.isArray(words) && words.length > 0 && words.every(isText))
   );
+}
+
+function isSameReply(reply: Value, expected: Text | number): boolean {
+  return isText(reply) && isText(expected) ? bytesOf(reply).equals(bytesOf(expected)) : reply === expected;
 }
 
 function argumentsOf(commands: readonly (readonly Text[])[]): RequestArgument[][] {

@@ -228,6 +228,8 @@ export class HttpServer {
       case "GET /api/user":
         return json(await describeSender(this.#server, request, stream));
       case "POST /api/commands":
+      // It has its own path because members of release 0.6.0 would ignore `expected`.
+      case "POST /api/commands/checked":
         return json(
           await executeCommands(this.#server, request, stream, (client) => this.#begin(client, response)),
         );
