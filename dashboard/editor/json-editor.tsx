@@ -6,6 +6,7 @@ import { applyJsonEdit, formatJson, isJson, tokensOf } from "./json.ts";
 
 /** Longer documents are formatted but not colored, which keeps typing responsive. */
 const coloredLengthMax = 50_000;
+const invalid = "This is not valid JSON.";
 
 /** Edits JSON in a string. It is shown formatted, but keeps its stored whitespace. */
 export function JsonEditor(props: EditorProps) {
@@ -15,12 +16,19 @@ export function JsonEditor(props: EditorProps) {
   const lastValid = useRef(first);
   const [text, setText] = useState(() => formatJson(first));
   const edit = (typed: string): void => {
-    const edited = applyJsonEdit(lastValid.current, typed);
-    if (isJson(typed)) lastValid.current = edited;
+    const isValid = isJson(typed);
+    if (isValid) lastValid.current = applyJsonEdit(lastValid.current, typed);
     setText(typed);
-    change?.(encode(edited));
+    change?.(encode(isValid ? lastValid.current : typed));
   };
-  return <JsonTextarea {...props} text={text} edit={edit} />;
+  return (
+    <JsonTextarea
+      {...props}
+      text={text}
+      edit={edit}
+      refusal="Correct it, or choose Text to save it as it is."
+    />
+  );
 }
 
 /** Edits the text of a JSON document exactly as it is sent, so that the positions in the server's errors match. */
@@ -37,11 +45,16 @@ export function DocumentEditor(props: EditorProps) {
   );
 }
 
+interface JsonTextareaProps extends EditorProps {
+  readonly text: string;
+  readonly edit: (typed: string) => void;
+  /** If given, invalid JSON cannot be submitted, and this text says what to do. */
+  readonly refusal?: string;
+}
+
 /** A transparent textarea that lies on top of the colored text. */
-function JsonTextarea(
-  props: EditorProps & { readonly text: string; readonly edit: (typed: string) => void },
-) {
-  const { text, edit, change } = props;
+function JsonTextarea(props: JsonTextareaProps) {
+  const { text, edit, change, refusal = "" } = props;
   const isInvalid = useMemo(() => !isJson(text), [text]);
   const colored = useMemo(() => (text.length > coloredLengthMax ? undefined : colorize(text)), [text]);
   return (
@@ -52,10 +65,15 @@ function JsonTextarea(
           {...textareaProps(props)}
           rows={colored ? 1 : 24}
           value={text}
+          ref={(area) => area?.setCustomValidity(isInvalid && refusal ? `${invalid} ${refusal}` : "")}
           onInput={(event) => edit(event.currentTarget.value)}
         />
       </div>
-      {change && isInvalid && <p class="notice">This is not valid JSON.</p>}
+      {change && isInvalid && (
+        <p class="notice">
+          {invalid} {refusal}
+        </p>
+      )}
     </>
   );
 }

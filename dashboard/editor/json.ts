@@ -51,14 +51,14 @@ export function formatJson(json: string): string {
 }
 
 /**
- * Applies an edit of the formatted document to `original`. Unchanged tokens keep their whitespace, and new ones
+ * Applies an edit of the formatted document to `original`. Both must be valid JSON, because elsewhere whitespace
+ * can be all that separates two tokens, as in `1 0`. Unchanged tokens keep their whitespace, and new ones
  * follow the style of `original`, so a compact document stays compact.
  */
 export function applyJsonEdit(original: string, edited: string): string {
   const [before, after] = [tokensOf(original), tokensOf(edited)];
-  const isValid = isJson(edited);
   const shared = Math.min(before.length, after.length);
-  let head = isValid && before.length === after.length ? shared : 0;
+  let head = before.length === after.length ? shared : 0;
   while (head < shared && before[head]!.text === after[head]!.text) head++;
   let tail = 0;
   while (head + tail < shared && before.at(-1 - tail)!.text === after.at(-1 - tail)!.text) tail++;
@@ -76,12 +76,12 @@ export function applyJsonEdit(original: string, edited: string): string {
   const gapAfter = (sign: string): string | undefined =>
     before.find((_, i) => before[i - 1]?.text === sign)?.gap;
   const [afterColon = "", afterComma = afterColon] = [gapAfter(":"), gapAfter(",")];
-  const isCompact = isValid && !/[\r\n]/.test(original.trim());
+  const isCompact = !/[\r\n]/.test(original.trim());
   const lineEnd = lineEndOf(original);
   const gapAt = (i: number): string => {
     if (i < head) return before[i]!.gap;
     if (i >= after.length - tail) return before.at(i - after.length)!.gap;
-    if (isValid && keptGaps.has(i)) return keptGaps.get(i)!;
+    if (keptGaps.has(i)) return keptGaps.get(i)!;
     if (!isCompact) return after[i]!.gap.replaceAll("\n", lineEnd);
     const previous = after[i - 1]?.text;
     return previous === ":" ? afterColon : previous === "," ? afterComma : "";
