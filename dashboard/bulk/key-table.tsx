@@ -1,8 +1,9 @@
 import { useDetails } from "../keys/details.ts";
 import { TypeBadge } from "../keys/types.tsx";
 import type { Bytes } from "../parts/bytes.ts";
+import { Countdown } from "../parts/countdown.tsx";
 import { Failed } from "../parts/failed.tsx";
-import { bytes, duration } from "../parts/format.ts";
+import { bytes } from "../parts/format.ts";
 import { KeyLink } from "../parts/key-link.tsx";
 import { Table } from "../parts/table.tsx";
 
@@ -37,7 +38,7 @@ export function KeyTable({ db, names, sizes }: KeyTableProps) {
             name: "Type",
             cell: ({ type }) => type && <TypeBadge type={type} />,
           },
-          { name: "TTL", isNumber: true, cell: ({ ttlMs }) => ttlMs !== undefined && duration(ttlMs) },
+          { name: "TTL", isNumber: true, cell: ({ expiresAtMs }) => <Countdown expiresAtMs={expiresAtMs} /> },
           { name: "Memory", isNumber: true, cell: ({ size = 0 }) => size > 0 && bytes(size) },
         ]}
       />

@@ -47,13 +47,6 @@ export class Failure extends Error {
   }
 }
 
-/** A write was rejected because the key has changed since it was read. It cannot succeed until the key is read again. */
-export class Conflict extends Failure {
-  constructor() {
-    super("Another client has changed this key, so nothing was saved. Reload it and try again.");
-  }
-}
-
 /**
  * Sends an API request to the member at `base`, and passes the response to `read`. Rejects with `Failure` if the
  * member refuses it, or stops responding before `read` has finished.

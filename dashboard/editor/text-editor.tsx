@@ -27,7 +27,7 @@ export function TextEditor(props: EditorProps & { readonly isName?: boolean }) {
         onKeyDown={(event) => {
           if (!isName || event.key !== "Enter" || event.shiftKey || event.isComposing) return;
           event.preventDefault();
-          event.currentTarget.form?.requestSubmit();
+          if (!event.repeat) event.currentTarget.form?.requestSubmit();
         }}
       />
       {isEscaped && <p class="remark">Binary data: \xHH is one byte, and \\ is a backslash.</p>}

@@ -4,7 +4,7 @@ import { cluster } from "../cluster/cluster.ts";
 import { editableBytesMax } from "../editor/editor.ts";
 import { formatJson } from "../editor/json.ts";
 import { type Bytes, bytesOf, decode, encode, wire } from "../parts/bytes.ts";
-import { scripted, scripts, write } from "./writes.ts";
+import { Unconfirmed } from "../parts/write-failures.ts";
 
 /** The API's limit on a reply. The member is not asked to serialize a document that takes more memory. */
 const loadedBytesMax = 16_777_216;
@@ -29,21 +29,13 @@ export function formatDocument(compact: Bytes): Bytes {
   return formatted.length > formattedBytesMax ? compact : formatted;
 }
 
-/** Creates a document. Resolves with false if it exists. */
-export async function createDocument(db: number, key: Bytes, text: Bytes): Promise<boolean> {
-  const reply = await write(db, { words: ["JSON.SET", key, "$", text, "NX"] }).catch(quotingLineOf(text));
-  return reply !== null;
-}
-
-/** Replaces a document if its compact text is still `before`. Resolves with the new compact text. */
-export function writeDocument(db: number, key: Bytes, before: Bytes, after: Bytes): Promise<Bytes> {
-  return write(db, scripted(scripts.editDocument, key, before, after)).then(bytesOf, quotingLineOf(after));
-}
-
 /** Returns an error handler that adds the line that a syntax error names, since the editor has no line numbers. */
-function quotingLineOf(text: Bytes): (error: unknown) => never {
+export function quotingLineOf(text: Bytes): (error: unknown) => never {
   return (error) => {
-    const number = error instanceof Failure ? /\bline (\d+)/.exec(error.message)?.[1] : undefined;
+    const number =
+      error instanceof Failure && !(error instanceof Unconfirmed)
+        ? /\bline (\d+)/.exec(error.message)?.[1]
+        : undefined;
     const line = decode(text)?.split("\n")[Number(number) - 1]?.trim();
     if (!line || line.length > quotedLengthMax) throw error;
     throw new Failure(`${(error as Failure).message}\nLine ${number}: ${line}`);

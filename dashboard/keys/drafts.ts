@@ -10,11 +10,9 @@ export interface Draft {
   readonly name: Bytes;
   /** The key's type when the edit began. */
   readonly type: string;
-  /** The value on which the edit is based. Saving fails if the key has another one by then. */
+  /** The value on which the edit is based. If the key has another one by then, the user is shown both. */
   readonly base: Bytes;
   readonly value: Bytes;
-  /** Set once saving has failed because the key no longer has the value `base`. */
-  readonly hasConflict?: boolean;
   readonly editorState: StateStore;
 }
 

@@ -1,18 +1,21 @@
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import type { Value } from "../../src/http/api.ts";
-import { type Argument, call, Failure } from "../cluster/ask.ts";
+import { call } from "../cluster/ask.ts";
 import { cluster } from "../cluster/cluster.ts";
-import { type Bytes, bytesOf, keyLabel, wire } from "../parts/bytes.ts";
+import { type Bytes, bytesOf, encode, keyLabel, wire } from "../parts/bytes.ts";
 import { Action, Pager } from "../parts/controls.tsx";
 import { Dialog } from "../parts/dialog.tsx";
 import { Failed } from "../parts/failed.tsx";
-import { duration, number } from "../parts/format.ts";
+import { count, duration, number } from "../parts/format.ts";
 import { useLoad } from "../parts/load.ts";
 import { useRetained } from "../parts/retained.ts";
 import { Table } from "../parts/table.tsx";
 import { fields, items, shown } from "../parts/text.ts";
+import { Conflict } from "../parts/write-failures.ts";
 import { type ContentProps, StreamId } from "./elements.tsx";
+import { send } from "./send.ts";
+import type { Write } from "./writes.ts";
 
 /** A command that needs confirmation or input. */
 interface Request {
@@ -20,8 +23,8 @@ interface Request {
   readonly action: string;
   readonly isDangerous?: boolean;
   readonly body: ComponentChildren;
-  /** Returns the command. `input` reads the form field with the given name. */
-  words(input: (name: string) => string): readonly Argument[];
+  /** Returns the write. `input` reads the form field with the given name. */
+  write(input: (name: string) => Bytes): Write | Promise<Write>;
 }
 
 type Fields = Readonly<Record<string, Value>>;
@@ -31,9 +34,8 @@ const pollIntervalMs = 3_000;
 
 /** Shows the consumer groups of a stream, and the consumers and pending entries of the selected one. */
 export function Groups({ db, name, version, edited }: ContentProps) {
-  const key = wire(name);
   const { data: groups, error } = useLoad(
-    async () => items(await call(cluster.base, db, "XINFO", "GROUPS", key)).map(fields),
+    async () => items(await call(cluster.base, db, "XINFO", "GROUPS", wire(name))).map(fields),
     [version],
     pollIntervalMs,
   );
@@ -58,18 +60,22 @@ export function Groups({ db, name, version, edited }: ContentProps) {
         {position}
       </>
     ),
-    words: (input) => ["XGROUP", "CREATE", key, input("group"), input("id").trim()],
+    write: (input) => ({ words: ["XGROUP", "CREATE", name, input("group"), input("id").trim()] }),
   };
   const setId = (one: Bytes): Request => ({
     ...{ title: `Set the last delivered ID of ${keyLabel(one)}`, action: "Set ID", body: position },
-    words: (input) => ["XGROUP", "SETID", key, wire(one), input("id").trim()],
+    write: (input) => ({ words: ["XGROUP", "SETID", name, one, input("id").trim()] }),
   });
   const destroy = (one: Bytes): Request => ({
     ...{ title: `Destroy the group ${keyLabel(one)}?`, action: "Destroy", isDangerous: true },
     body: (
       <p>Its consumers and its list of pending entries will be deleted. The entries stay in the stream.</p>
     ),
-    words: () => ["XGROUP", "DESTROY", key, wire(one)],
+    write: () => ({
+      words: ["XGROUP", "DESTROY", name, one],
+      ifNone: "changed",
+      conflict: "This group no longer exists.",
+    }),
   });
   return (
     <>
@@ -115,13 +121,11 @@ export function Groups({ db, name, version, edited }: ContentProps) {
       {request && (
         <Dialog
           {...{ title: request.title, action: request.action, isDangerous: request.isDangerous === true }}
-          close={() => ask(undefined)}
-          act={async (form) => {
-            const reply = await call(cluster.base, db, ...request.words((field) => String(form.get(field))));
+          close={() => {
+            ask(undefined);
             edited();
-            if (Array.isArray(reply) && reply.length === 0)
-              throw new Failure("This entry is no longer pending.");
           }}
+          act={async (form) => send(db, await request.write((field) => encode(String(form.get(field)))))}
         >
           {request.body}
         </Dialog>
@@ -155,14 +159,26 @@ function Group({ db, name, version, group, ask }: GroupProps) {
   const remove = (consumer: Fields): Request => ({
     ...{ title: `Remove the consumer ${keyLabel(nameOf(consumer))}?`, action: "Remove", isDangerous: true },
     body: <p>Its pending entries (currently {shown(consumer.pending)}) will not be delivered again.</p>,
-    words: () => ["XGROUP", "DELCONSUMER", ...target, wire(nameOf(consumer))],
+    async write() {
+      const consumers = items(await call(cluster.base, db, "XINFO", "CONSUMERS", ...target)).map(fields);
+      const pending = Number(consumers.find((one) => nameOf(one) === nameOf(consumer))?.pending);
+      if (pending > Number(consumer.pending))
+        throw new Conflict(
+          `This consumer now has ${count(pending, "pending entry", "pending entries")}, so it was not removed.`,
+        );
+      return { words: ["XGROUP", "DELCONSUMER", name, group, nameOf(consumer)] };
+    },
   });
   const acknowledge = (id: string): Request => ({
     ...{ title: `Acknowledge ${id}?`, action: "Acknowledge" },
     body: <p>The group will treat this entry as processed.</p>,
-    words: () => ["XACK", ...target, id],
+    write: () => ({
+      words: ["XACK", name, group, id],
+      ifNone: "changed",
+      conflict: "This entry is no longer pending.",
+    }),
   });
-  const claim = (id: string): Request => ({
+  const claim = (id: string, idleMs: number): Request => ({
     ...{ title: `Claim ${id}`, action: "Claim" },
     body: (
       <label>
@@ -170,7 +186,12 @@ function Group({ db, name, version, group, ask }: GroupProps) {
         <input name="consumer" required autocomplete="off" />
       </label>
     ),
-    words: (input) => ["XCLAIM", ...target, input("consumer"), 0, id, "JUSTID"],
+    write: (input) => ({
+      // A delivery resets the idle time, so the entry is not taken from a consumer that has just received it.
+      words: ["XCLAIM", name, group, input("consumer"), `${Math.max(0, idleMs)}`, id, "JUSTID"],
+      ifNone: "changed",
+      conflict: "This entry is no longer pending, or has been delivered again.",
+    }),
   });
   return (
     <>
@@ -209,10 +230,10 @@ function Group({ db, name, version, group, ask }: GroupProps) {
           { name: "Idle", isNumber: true, cell: ([, , idle]) => duration(Math.max(0, Number(idle))) },
           { name: "Deliveries", isNumber: true, cell: ([, , , deliveries]) => shown(deliveries) },
         ]}
-        actions={([id]) => (
+        actions={([id, , idle]) => (
           <>
             <Action act={() => ask(acknowledge(shown(id)))}>Ack</Action>
-            <Action act={() => ask(claim(shown(id)))}>Claim</Action>
+            <Action act={() => ask(claim(shown(id), Number(idle)))}>Claim</Action>
           </>
         )}
       />

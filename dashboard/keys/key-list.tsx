@@ -4,8 +4,9 @@ import { call } from "../cluster/ask.ts";
 import { cluster } from "../cluster/cluster.ts";
 import { type Bytes, compareNames, keyLabel, label } from "../parts/bytes.ts";
 import { Icon, Pager } from "../parts/controls.tsx";
+import { Countdown } from "../parts/countdown.tsx";
 import { Failed } from "../parts/failed.tsx";
-import { bytes, count, duration, number } from "../parts/format.ts";
+import { bytes, count, number } from "../parts/format.ts";
 import { useLoad } from "../parts/load.ts";
 import { useRetained } from "../parts/retained.ts";
 import { keyUrl } from "../parts/route.ts";
@@ -215,7 +216,7 @@ function KeyRow({ db, name, prefix, details, isChosen }: KeyRowProps) {
   }, [isChosen]);
   return useMemo(() => {
     const hidden = name === prefix ? "" : prefix;
-    const { type = "", ttlMs, size = 0 } = details ?? {};
+    const { type = "", expiresAtMs, size = 0 } = details ?? {};
     return (
       <li ref={element}>
         <button
@@ -229,7 +230,11 @@ function KeyRow({ db, name, prefix, details, isChosen }: KeyRowProps) {
             {keyLabel(name.slice(hidden.length))}
           </strong>{" "}
           <TypeBadge type={type} />{" "}
-          <span class="ttl">{ttlMs !== undefined && `TTL ${duration(ttlMs).split(" ", 2).join(" ")}`}</span>{" "}
+          <span class="ttl">
+            {expiresAtMs !== undefined && (
+              <Countdown expiresAtMs={expiresAtMs} format={(time) => `TTL ${time.split(" ", 2).join(" ")}`} />
+            )}
+          </span>{" "}
           <span class="size">{size > 0 && bytes(size)}</span>
         </button>
       </li>

@@ -1,64 +1,61 @@
-import { useState } from "preact/hooks";
-import { type Argument, call, callAll, Failure, isError } from "../cluster/ask.ts";
-import { cluster } from "../cluster/cluster.ts";
-import { editableBytesMax } from "../editor/editor.ts";
-import { TextEditor } from "../editor/text-editor.tsx";
-import { type Bytes, bytesOf, keyLabel, wire } from "../parts/bytes.ts";
+import { useRef, useState } from "preact/hooks";
+import { type Bytes, keyLabel } from "../parts/bytes.ts";
 import { Segments } from "../parts/controls.tsx";
+import { useExpiry } from "../parts/countdown.tsx";
 import { Dialog } from "../parts/dialog.tsx";
 import { Failed } from "../parts/failed.tsx";
-import { bytes, count, duration } from "../parts/format.ts";
 import { useLoad } from "../parts/load.ts";
 import { useRetained } from "../parts/retained.ts";
 import { keyUrl } from "../parts/route.ts";
 import { useSignal } from "../parts/signal.ts";
-import { shown } from "../parts/text.ts";
 import { Wrapped } from "../parts/wrapped.tsx";
 import { QueueNotice } from "../queues/queues.tsx";
-import { type Details, detailCommands, detailsOf } from "./details.ts";
-import { readDocument } from "./documents.ts";
+import { readContent } from "./content.ts";
 import { drafts } from "./drafts.ts";
+import { EditDialog, RemoveDialog, type Selection } from "./element-dialog.tsx";
 import { Elements } from "./elements.tsx";
+import { Facts } from "./facts.tsx";
 import { FilterView } from "./filter.tsx";
 import { Groups } from "./groups.tsx";
+import { DeleteDialog, RenameDialog, TtlDialog } from "./key-dialogs.tsx";
 import { kinds } from "./kinds.ts";
-import { documentType, filterType, typeLabel } from "./types.tsx";
+import { documentType, filterType } from "./types.tsx";
 import { OrphanedDraft, WholeValue } from "./whole-value.tsx";
 
 interface KeyProps {
   readonly db: number;
   readonly name: Bytes;
   /** The key is read again when this changes. */
-  readonly hasLeader: boolean;
+  readonly version: string;
   /** Called after a change to the key's "content", or to the set of "keys". */
   readonly changed: (what: "content" | "keys") => void;
 }
 
-interface Content extends Details {
-  /** The number of elements in a collection, or of bytes in a string or a document's text, if known. */
-  readonly length: number | undefined;
-  /** The ID of the key's lease, "" if it has none, or undefined if it cannot be read. */
-  readonly lease: string | undefined;
-  /**
-   * The start of a string or of a document's text, which is longer than `editableBytesMax` if the whole is.
-   * Undefined for other types, and for a document that is too large to load.
-   */
-  readonly value: Bytes | undefined;
-}
-
 /** Shows the selected key, with its editor and actions. */
-export function KeyView({ db, name, hasLeader, changed }: KeyProps) {
-  const { data: content, error, reload, update } = useLoad(() => read(db, name), [hasLeader]);
+export function KeyView({ db, name, version, changed }: KeyProps) {
+  const { data: content, error, reload, update } = useLoad(() => readContent(db, name), [version]);
+  useExpiry([content?.expiresAtMs], reload);
+  const lastExpiryMs = useRef<number>();
+  // The dialogs of elements belong to this view, so that their input outlives the key.
+  const [selection, select] = useState<Selection & { readonly isRemoval: boolean }>();
   const draft = useSignal(drafts).get(db, name);
   const [dialog, setDialog] = useState<"delete" | "ttl" | "rename" | "discard">();
   const [tab, setTab] = useRetained<"Entries" | "Groups">(`tab ${db} ${name}`, "Entries");
   const title = keyLabel(name);
-  const close = (): void => setDialog(undefined);
   const edited = (): void => {
     reload();
     changed("content");
   };
+  // Even a canceled dialog may have met a conflict, or have left a write unconfirmed.
+  const close = (): void => {
+    setDialog(undefined);
+    select(undefined);
+    if (dialog === "delete" || dialog === "rename") changed("keys");
+    else edited();
+  };
   const exists = content !== undefined && content.type !== "none";
+  if (exists) lastExpiryMs.current = content.expiresAtMs;
+  const hasExpired = lastExpiryMs.current !== undefined && lastExpiryMs.current <= Date.now();
   const kind = content && kinds[content.type];
   const isOrphaned =
     draft !== undefined &&
@@ -98,10 +95,13 @@ export function KeyView({ db, name, hasLeader, changed }: KeyProps) {
         {content === undefined && error === undefined && <p class="empty">Waiting for the cluster…</p>}
         {content?.type === "none" && (
           <p class="empty">
-            This key no longer exists in database {db}. It may have been deleted or have expired.
+            This key no longer exists in database {db}.{" "}
+            {hasExpired ? "It has expired." : "It may have been deleted or have expired."}
           </p>
         )}
-        {isOrphaned && <OrphanedDraft {...draft} />}
+        {isOrphaned && (
+          <OrphanedDraft draft={draft} isGone={content?.type === "none"} edited={() => changed("keys")} />
+        )}
         {content?.type === documentType && content.value === undefined && (
           <p class="notice">
             This document is too large to show. Use JSON.GET and JSON.SET with a path in the console.
@@ -110,11 +110,8 @@ export function KeyView({ db, name, hasLeader, changed }: KeyProps) {
         {content?.value !== undefined && !isOrphaned && (
           <WholeValue
             key={content.type}
-            {...{ db, name, draft, reload, type: content.type, stored: content.value }}
-            saved={(value) => {
-              update({ ...content, value });
-              edited();
-            }}
+            {...{ db, name, draft, edited, type: content.type, stored: content.value }}
+            saved={(value) => update({ ...content, value })}
             isLeaseKnown={content.lease !== undefined}
           />
         )}
@@ -126,153 +123,29 @@ export function KeyView({ db, name, hasLeader, changed }: KeyProps) {
         {content?.type === "stream" && tab === "Groups" ? (
           <Groups {...part} />
         ) : (
-          kind && <Elements key={content.type} {...part} kind={kind} />
+          kind && (
+            <Elements
+              key={content.type}
+              {...part}
+              kind={kind}
+              open={(row, isRemoval) => select({ type: content.type, row, isRemoval })}
+            />
+          )
         )}
       </div>
-      {dialog === "delete" && (
-        <Dialog
-          {...{ title: `Delete ${title}?`, action: "Delete", isDangerous: true, close }}
-          act={async () => {
-            await call(cluster.base, db, "DEL", wire(name));
-            drafts.discard(db, name);
-            reload();
-            changed("keys");
-          }}
-        >
-          <p>The key will be permanently deleted from all members.</p>
-          {draft && <p>Your unsaved edit will be discarded.</p>}
-        </Dialog>
-      )}
       {dialog === "discard" && (
         <Dialog
           {...{ title: "Discard your edit?", action: "Discard", isDangerous: true, close }}
-          act={() => {
-            drafts.discard(db, name);
-            edited();
-          }}
+          act={() => drafts.discard(db, name)}
         >
           <p>Reloading replaces your unsaved edit with the stored value.</p>
         </Dialog>
       )}
-      {dialog === "ttl" && <TtlDialog {...{ db, name, close, edited, ttlMs: content?.ttlMs }} />}
-      {dialog === "rename" && <RenameDialog {...{ db, name, close }} renamed={() => changed("keys")} />}
+      {dialog === "delete" && <DeleteDialog {...{ db, name, reload, close, content: content! }} />}
+      {dialog === "ttl" && <TtlDialog {...{ db, name, reload, close, content: content! }} />}
+      {dialog === "rename" && <RenameDialog {...{ db, name, reload, close, content: content! }} />}
+      {selection?.isRemoval === false && <EditDialog {...{ db, name, close, ...selection }} />}
+      {selection?.isRemoval && <RemoveDialog {...{ db, name, close, ...selection }} />}
     </section>
-  );
-}
-
-function Facts({ type, length, size, ttlMs, lease }: Content) {
-  const unit = kinds[type]?.unit;
-  return (
-    <ul class="facts">
-      <li class={`type ${typeLabel(type)}`}>{typeLabel(type)}</li>
-      {length !== undefined && <li>{unit === undefined ? bytes(length) : count(length, ...unit)}</li>}
-      {size > 0 && <li>{bytes(size)} in memory</li>}
-      {(ttlMs !== undefined || !lease) && (
-        <li>{ttlMs === undefined ? "No TTL" : `Expires in ${duration(ttlMs)}`}</li>
-      )}
-      {lease && (
-        <li>
-          <a href="#locks">Lease {lease}</a>
-        </li>
-      )}
-    </ul>
-  );
-}
-
-async function read(db: number, name: Bytes): Promise<Content> {
-  const key = wire(name);
-  const [lease = null, ...replies] = await callAll(cluster.base, db, [
-    ["LEASE", "ID", key],
-    ...detailCommands(name),
-  ]);
-  const details = detailsOf(replies);
-  if (details.type === "denied") throw new Failure(shown(replies[0]));
-  return {
-    ...details,
-    ...(await readValue(db, name, details)),
-    // Database 0 of a sharded cluster has no leases, and refuses LEASE ID.
-    lease: db < cluster.unsplitDatabase ? "" : isError(lease) ? undefined : shown(lease),
-  };
-}
-
-async function readValue(
-  db: number,
-  name: Bytes,
-  { type, size }: Details,
-): Promise<Pick<Content, "length" | "value">> {
-  if (type === documentType) {
-    const text = await readDocument(db, name, size);
-    return { length: text?.length, value: text?.slice(0, editableBytesMax + 1) };
-  }
-  if (type === filterType) return { length: undefined, value: undefined };
-  const [key, kind] = [wire(name), kinds[type]];
-  const commands: Argument[][] = kind
-    ? [[kind.count, key]]
-    : [
-        ["STRLEN", key],
-        ["GETRANGE", key, 0, editableBytesMax],
-      ];
-  const [length = 0, value = null] = await callAll(cluster.base, db, commands);
-  const failed = [length, value].find(isError);
-  if (failed !== undefined) throw new Failure(failed.error);
-  return { length: Number(length), value: type === "string" ? bytesOf(value) : undefined };
-}
-
-interface KeyDialogProps {
-  readonly db: number;
-  readonly name: Bytes;
-  readonly close: () => void;
-}
-
-function TtlDialog(
-  props: KeyDialogProps & { readonly ttlMs: number | undefined; readonly edited: () => void },
-) {
-  const { db, name, close, ttlMs, edited } = props;
-  // `ttlMs` dates from when the key was read, so saving it unchanged would extend the TTL.
-  const shownSeconds = ttlMs === undefined ? "" : `${Math.ceil(ttlMs / 1000)}`;
-  const [seconds, setSeconds] = useState(shownSeconds);
-  return (
-    <Dialog
-      {...{
-        title: `Set the TTL of ${keyLabel(name)}`,
-        action: "Save",
-        isBlocked: seconds === shownSeconds,
-        close,
-      }}
-      act={async () => {
-        const words = seconds === "" ? ["PERSIST", wire(name)] : ["EXPIRE", wire(name), seconds];
-        await call(cluster.base, db, ...words);
-        edited();
-      }}
-    >
-      <label>
-        TTL in seconds (leave empty for no expiry)
-        <input
-          {...{ type: "number", min: 1, value: seconds, autocomplete: "off" }}
-          onInput={(event) => setSeconds(event.currentTarget.value)}
-        />
-      </label>
-    </Dialog>
-  );
-}
-
-function RenameDialog({ db, name, close, renamed }: KeyDialogProps & { readonly renamed: () => void }) {
-  const [target, setTarget] = useState(name);
-  return (
-    <Dialog
-      {...{ title: `Rename ${keyLabel(name)}`, action: "Rename", isBlocked: target === name, close }}
-      act={async () => {
-        if ((await call(cluster.base, db, "RENAMENX", wire(name), wire(target))) === 0)
-          throw new Failure("A key with this name already exists. Choose another name.");
-        drafts.rename(db, name, target);
-        location.replace(keyUrl(db, target));
-        renamed();
-      }}
-    >
-      <div class="field">
-        New name
-        <TextEditor label="New name" isName value={target} change={setTarget} />
-      </div>
-    </Dialog>
   );
 }

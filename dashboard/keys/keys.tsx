@@ -84,18 +84,18 @@ export function KeysPage() {
       ) : (
         <KeyView
           key={keyUrl(db, chosen)}
-          {...{ db, name: chosen, hasLeader: leader !== undefined }}
+          {...{ db, name: chosen, version: `${refreshes} ${leader !== undefined} ${isDeleting}` }}
           changed={(what) => (what === "keys" ? refresh() : setEdits((count) => count + 1))}
         />
       )}
       {isAdding && (
         <NewKey
           db={db}
-          close={() => setAdding(false)}
-          made={(key) => {
-            location.assign(keyUrl(db, key));
+          close={() => {
+            setAdding(false);
             refresh();
           }}
+          made={(key) => location.assign(keyUrl(db, key))}
         />
       )}
     </div>

@@ -1,9 +1,10 @@
 import type { Value } from "../../src/http/api.ts";
 import type { Argument } from "../cluster/ask.ts";
+import { editableBytesMax } from "../editor/editor.ts";
 import { type Bytes, bytesOf, compareNames, wire } from "../parts/bytes.ts";
 import { items, pairs, shown } from "../parts/text.ts";
 import { patternOf } from "./pattern.ts";
-import { scripted, scripts, type Write } from "./writes.ts";
+import { hasType, scripted, scripts, type Write } from "./writes.ts";
 
 /** One element of a collection. */
 export interface Row {
@@ -11,8 +12,8 @@ export interface Row {
   readonly id: Bytes;
   /** One cell for each input of the kind. A stream entry repeats them for each of its fields. */
   readonly cells: readonly Bytes[];
-  /** The remaining TTL in milliseconds, if the element has its own. */
-  readonly ttlMs?: number;
+  /** When the element expires by the browser's clock, if it has its own TTL. */
+  readonly expiresAtMs?: number | undefined;
 }
 
 /** Which elements to read. `cursor` is undefined for the first page. */
@@ -48,6 +49,13 @@ export interface Kind {
   rowsOf(reply: Value, position: Position): Rows;
   /** Returns the command that reads the TTLs of elements, if they can have their own. */
   readTtls?(key: Bytes, rows: readonly Row[]): readonly Argument[];
+  /** Returns the command that reads one element again. */
+  readOne(key: Bytes, id: Bytes): readonly Bytes[];
+  /** Returns the cells of `row` according to the reply to `readOne`, or undefined if it no longer exists. */
+  cellsOf(reply: Value, row: Row): readonly Bytes[] | undefined;
+  /** Returns the command that creates the key with its first element. */
+  create(key: Bytes, cells: readonly Bytes[]): readonly Bytes[];
+  /** Returns a write that never creates the key. */
   add(key: Bytes, cells: readonly Bytes[]): Write;
   /** Absent if elements are immutable. */
   edit?(key: Bytes, row: Row, cells: readonly Bytes[]): Write;
@@ -64,9 +72,19 @@ export const kinds: Readonly<Record<string, Kind>> = {
     read: (key, position) => scan("HSCAN", key, position),
     rowsOf: (reply) => scanned(reply, pairs),
     readTtls: (key, rows) => ["HPTTL", wire(key), "FIELDS", rows.length, ...rows.map(({ id }) => wire(id))],
-    add: (key, cells) => ({ words: ["HSETNX", key, ...cells], ifZero: "exists" }),
+    readOne: (key, id) => ["HGET", key, id],
+    cellsOf: withLastCell,
+    create: (key, cells) => ["HSETEX", key, "NX", "FIELDS", "1", ...cells],
+    add: (key, cells) => ({ words: ["HSETEX", key, "XX", "FNX", "FIELDS", "1", ...cells], ifNone: "exists" }),
     edit: (key, row, cells) => scripted(scripts.editField, key, ...row.cells, ...cells),
-    remove: (key, { id }) => ({ words: ["HDEL", key, id] }),
+    remove: (key, { id, cells: [, value = ""] }) => ({
+      words: ["HDEL", key, id],
+      // A longer value is not shown in full, and may not fit into a request.
+      check:
+        value.length > editableBytesMax
+          ? { words: ["HSTRLEN", key, id], reply: value.length }
+          : { words: ["HGET", key, id], reply: value },
+    }),
   },
   list: {
     ...{ unit: ["element", "elements"], count: "LLEN", idColumn: "Index", searchLabel: "Start at index" },
@@ -79,8 +97,14 @@ export const kinds: Readonly<Record<string, Kind>> = {
       }));
       return { rows: rows.slice(0, position.count), next: rows[position.count]?.id };
     },
-    add: (key, cells) => ({ words: ["RPUSH", key, ...cells] }),
-    edit: (key, row, cells) => scripted(scripts.editElement, key, row.id, ...row.cells, ...cells),
+    readOne: (key, id) => ["LINDEX", key, id],
+    cellsOf: withLastCell,
+    create: (key, cells) => ["RPUSH", key, ...cells],
+    add: (key, cells) => ({ words: ["RPUSHX", key, ...cells], ifNone: "changed" }),
+    edit: (key, row, cells) => ({
+      words: ["LSET", key, row.id, ...cells],
+      check: { words: ["LINDEX", key, row.id], reply: row.cells[0]! },
+    }),
     remove: (key, { id, cells }) =>
       scripted(
         scripts.removeElement,
@@ -95,9 +119,12 @@ export const kinds: Readonly<Record<string, Kind>> = {
     inputs: [{ name: "Member", is: "value" }],
     read: (key, position) => scan("SSCAN", key, position),
     rowsOf: (reply) => scanned(reply, (members) => items(members).map((member) => [member])),
-    add: (key, cells) => ({ words: ["SADD", key, ...cells], ifZero: "exists" }),
+    readOne: (key, id) => ["SISMEMBER", key, id],
+    cellsOf: (reply, { cells }) => (reply ? cells : undefined),
+    create: (key, cells) => ["SADD", key, ...cells],
+    add: (key, cells) => ({ words: ["SADD", key, ...cells], check: hasType(key, "set"), ifNone: "exists" }),
     edit: (key, { id }, cells) => scripted(scripts.editMember, key, id, ...cells),
-    remove: (key, { id }) => ({ words: ["SREM", key, id] }),
+    remove: (key, { id }) => ({ words: ["SREM", key, id], ifNone: "changed" }),
   },
   zset: {
     ...{ unit: ["member", "members"], count: "ZCARD", searchLabel: "Search members" },
@@ -118,12 +145,19 @@ export const kinds: Readonly<Record<string, Kind>> = {
         next: rows.length > count ? `${startOf(position) + count}` : undefined,
       };
     },
+    readOne: (key, id) => ["ZSCORE", key, id],
+    cellsOf: withLastCell,
+    create: (key, [member = "", score = ""]) => ["ZADD", key, score, member],
     add: (key, [member = "", score = ""]) => ({
       words: ["ZADD", key, "NX", score, member],
-      ifZero: "exists",
+      check: hasType(key, "zset"),
+      ifNone: "exists",
     }),
     edit: (key, row, cells) => scripted(scripts.editScoredMember, key, ...row.cells, ...cells),
-    remove: (key, { id }) => ({ words: ["ZREM", key, id] }),
+    remove: (key, { id, cells: [, score = ""] }) => ({
+      words: ["ZREM", key, id],
+      check: { words: ["ZSCORE", key, id], reply: score.endsWith("inf") ? score : Number(score) },
+    }),
   },
   stream: {
     ...{
@@ -151,8 +185,11 @@ export const kinds: Readonly<Record<string, Kind>> = {
         .map(([id, fields]) => ({ id: shown(id), cells: pairs(fields).flat(1).map(bytesOf) }));
       return { rows: rows.slice(0, count), next: rows[count]?.id };
     },
-    add: (key, cells) => ({ words: ["XADD", key, "*", ...cells] }),
-    remove: (key, { id }) => ({ words: ["XDEL", key, id] }),
+    readOne: (key, id) => ["XRANGE", key, id, id],
+    cellsOf: (reply, { cells }) => (items(reply).length > 0 ? cells : undefined),
+    create: (key, cells) => ["XADD", key, "*", ...cells],
+    add: (key, cells) => ({ words: ["XADD", key, "NOMKSTREAM", "*", ...cells], ifNone: "changed" }),
+    remove: (key, { id }) => ({ words: ["XDEL", key, id], ifNone: "changed" }),
   },
 };
 
@@ -168,6 +205,10 @@ function scanned(reply: Value, split: (elements: Value | undefined) => readonly 
     rows: rows.sort((a, b) => compareNames(a.id, b.id)),
     next: cursor === "0" ? undefined : shown(cursor),
   };
+}
+
+function withLastCell(reply: Value, { cells }: Row): readonly Bytes[] | undefined {
+  return reply === null ? undefined : cells.with(-1, bytesOf(reply));
 }
 
 function rowOf(values: readonly Value[]): Row {

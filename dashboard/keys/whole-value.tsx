@@ -2,14 +2,16 @@ import { useMemo, useRef, useState } from "preact/hooks";
 import { editableBytesMax } from "../editor/editor.ts";
 import { DocumentEditor } from "../editor/json-editor.tsx";
 import { discardInput, ValueEditor } from "../editor/value-editor.tsx";
-import { type Bytes, keyLabel } from "../parts/bytes.ts";
+import { type Bytes, bytesOf, keyLabel } from "../parts/bytes.ts";
 import { Dialog } from "../parts/dialog.tsx";
 import { bytes } from "../parts/format.ts";
 import type { StateStore } from "../parts/retained.ts";
-import { formatDocument, writeDocument } from "./documents.ts";
+import { creationOf } from "./creation.ts";
+import { formatDocument, quotingLineOf } from "./documents.ts";
 import { type Draft, drafts } from "./drafts.ts";
+import { send } from "./send.ts";
 import { documentType } from "./types.tsx";
-import { writeString } from "./writes.ts";
+import { scripted, scripts, stringEdit } from "./writes.ts";
 
 interface ValueProps {
   readonly db: number;
@@ -20,26 +22,30 @@ interface ValueProps {
   readonly draft: Draft | undefined;
   readonly isLeaseKnown: boolean;
   readonly saved: (value: Bytes) => void;
-  readonly reload: () => void;
+  /** Reads the key again. */
+  readonly edited: () => void;
 }
 
 /** Shows a string or a JSON document, and lets the user edit it as a whole. */
-export function WholeValue({ db, name, type, stored, draft, isLeaseKnown, saved, reload }: ValueProps) {
-  const [isConfirming, setConfirming] = useState(false);
+export function WholeValue({ db, name, type, stored, draft, isLeaseKnown, saved, edited }: ValueProps) {
+  /** The stored value that the user is asked to overwrite. */
+  const [replaced, setReplaced] = useState<Bytes>();
+  const [hasConflict, setConflict] = useState(false);
   const [editorState] = useState<StateStore>(draft?.editorState ?? new Map());
   const isDocument = type === documentType;
   const base = draft?.base ?? stored;
-  const isOutdated = base !== stored || draft?.hasConflict === true;
-  const isTruncated = base.length > editableBytesMax;
+  const isOutdated = base !== stored;
+  const isTruncated = stored.length > editableBytesMax;
   const unedited = useMemo(() => {
     // Drop the last character of a truncated value, since it may be incomplete.
     const whole = isTruncated ? stored.replace(/[\xc0-\xf4][\x80-\xbf]{0,3}$/, "") : stored;
     return isDocument ? formatDocument(whole) : whole;
   }, [stored, isDocument, isTruncated]);
   const value = draft?.value ?? unedited;
-  const change = isTruncated
-    ? undefined
-    : (typed: Bytes) => drafts.set({ ...draft, db, name, type, base, editorState, value: typed });
+  const change =
+    isTruncated && !draft
+      ? undefined
+      : (typed: Bytes) => drafts.set({ ...draft, db, name, type, base, editorState, value: typed });
   // The editor starts again when a draft ends, or when another value is loaded while there is no draft.
   const editor = useRef({ version: 0, source: draft ?? stored }).current;
   if (draft === undefined && editor.source !== stored) {
@@ -47,12 +53,17 @@ export function WholeValue({ db, name, type, stored, draft, isLeaseKnown, saved,
     discardInput(editorState);
   }
   editor.source = draft ?? stored;
+  const close = (): void => {
+    setReplaced(undefined);
+    edited();
+  };
   return (
     <>
       <form
         onSubmit={(event) => {
           event.preventDefault();
-          setConfirming(true);
+          setConflict(false);
+          setReplaced(stored);
         }}
       >
         {isTruncated && (
@@ -61,10 +72,10 @@ export function WholeValue({ db, name, type, stored, draft, isLeaseKnown, saved,
             {isDocument && " Use JSON.GET and JSON.SET with a path in the console."}
           </p>
         )}
-        {isOutdated && (
-          <p class="notice">
-            The stored value has changed since you began this edit, so it cannot be saved. Copy what you need,
-            then reload.
+        {draft && (isOutdated || hasConflict) && (
+          <p class="notice" role="alert">
+            {hasConflict && "Your edit was not saved. "}The stored value has changed since you began this
+            edit. Compare it with the current value below, then save again to replace that.
           </p>
         )}
         {isDocument ? (
@@ -80,14 +91,14 @@ export function WholeValue({ db, name, type, stored, draft, isLeaseKnown, saved,
         )}
         {draft && (
           <div class="buttons">
-            <button type="submit" class="main" disabled={isOutdated}>
+            <button type="submit" class="main" disabled={isTruncated}>
               Save
             </button>
             <button
               type="button"
               onClick={() => {
                 drafts.discard(db, name);
-                if (isOutdated) reload();
+                setConflict(false);
               }}
             >
               Undo
@@ -95,18 +106,29 @@ export function WholeValue({ db, name, type, stored, draft, isLeaseKnown, saved,
           </div>
         )}
       </form>
-      {isConfirming && (
+      {isOutdated && <ValueEditor key={stored} label="Current value" value={unedited} change={undefined} />}
+      {replaced !== undefined && (
         <Dialog
           {...{ title: `Overwrite ${keyLabel(name)}?`, action: "Overwrite", isDangerous: true }}
-          close={() => setConfirming(false)}
-          conflicted={() => draft && drafts.set({ ...draft, hasConflict: true })}
-          act={async () => {
-            const written = await (isDocument ? writeDocument : writeString)(db, name, base, value);
+          close={close}
+          act={async () =>
+            isDocument
+              ? send(db, scripted(scripts.editDocument, name, replaced, value)).catch(quotingLineOf(value))
+              : send(db, await stringEdit(db, name, replaced, value))
+          }
+          done={(reply) => {
             drafts.discard(db, name);
-            saved(written);
+            saved(isDocument ? bytesOf(reply) : value);
+          }}
+          conflicted={() => {
+            setConflict(true);
+            close();
           }}
         >
           <p>The value will be replaced on all members. The key keeps its TTL.</p>
+          {replaced !== base && (
+            <p class="notice">This replaces the change that was made since you began your edit.</p>
+          )}
           {!isLeaseKnown && !isDocument && (
             <p class="notice">
               LEASE ID is not available to this user. If the key has a lease, saving detaches it.
@@ -118,19 +140,49 @@ export function WholeValue({ db, name, type, stored, draft, isLeaseKnown, saved,
   );
 }
 
+interface OrphanProps {
+  readonly draft: Draft;
+  /** Whether the key is known not to exist. */
+  readonly isGone: boolean;
+  readonly edited: () => void;
+}
+
 /** Shows an unsaved edit whose key has been deleted, has another type, or cannot be read. */
-export function OrphanedDraft({ db, name, value }: Draft) {
+export function OrphanedDraft({ draft: { db, name, type, value }, isGone, edited }: OrphanProps) {
+  const [isConfirming, setConfirming] = useState(false);
+  const close = (): void => {
+    setConfirming(false);
+    edited();
+  };
   return (
     <>
       <p class="notice">
-        Your edit cannot be saved, because the original value is not available. You can still copy it.
+        The value that you were editing is not available. You can still copy your edit
+        {isGone && ", or create the key again with it"}.
       </p>
       <ValueEditor label="Unsaved edit" value={value} change={undefined} />
       <div class="buttons">
+        {isGone && (
+          <button type="button" onClick={() => setConfirming(true)}>
+            Create the key
+          </button>
+        )}
         <button type="button" onClick={() => drafts.discard(db, name)}>
           Discard
         </button>
       </div>
+      {isConfirming && (
+        <Dialog
+          {...{ title: `Create ${keyLabel(name)}?`, action: "Create", close }}
+          act={() => send(db, creationOf(type, name, [value]))}
+          done={() => {
+            drafts.discard(db, name);
+            edited();
+          }}
+        >
+          <p>The new key will have no TTL or lease.</p>
+        </Dialog>
+      )}
     </>
   );
 }

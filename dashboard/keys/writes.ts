@@ -1,8 +1,24 @@
-import type { Value } from "../../src/http/api.ts";
-import { Conflict, call, callAll, Failure, isError } from "../cluster/ask.ts";
+import { callAll, failureOf, isError } from "../cluster/ask.ts";
 import { cluster } from "../cluster/cluster.ts";
 import { type Bytes, wire } from "../parts/bytes.ts";
 import { shown } from "../parts/text.ts";
+
+/** A command that applies only if the key is as the user saw it. `send` executes it. */
+export interface Write {
+  readonly words: readonly Bytes[];
+  /** The condition, unless the command tests it itself. */
+  readonly check?: Check;
+  /** What a reply of 0, nil or an empty array means, if it is not a success. */
+  readonly ifNone?: "changed" | "exists";
+  /** Replaces the general message of a conflict. */
+  readonly conflict?: string;
+}
+
+/** A read of the key in `words[1]`, and the reply that it must have. */
+export interface Check {
+  readonly words: readonly Bytes[];
+  readonly reply: Bytes | number;
+}
 
 /**
  * Lua scripts that change one element only if it still has the content that the user saw. Comparing the element
@@ -23,10 +39,6 @@ export const scripts = {
     if redis.call('HSETNX', KEYS[1], ARGV[3], ARGV[4]) == 0 then return 'exists' end
     if expiry > 0 then redis.call('HPEXPIREAT', KEYS[1], expiry, 'FIELDS', 1, ARGV[3]) end
     redis.call('HDEL', KEYS[1], ARGV[1])`,
-  /** ARGV: index, element, new element. */
-  editElement: `
-    if redis.call('LINDEX', KEYS[1], ARGV[1]) ~= ARGV[2] then return 'changed' end
-    redis.call('LSET', KEYS[1], ARGV[1], ARGV[3])`,
   /** ARGV: index, element, a unique marker. LREM of the element itself could remove an earlier duplicate. */
   removeElement: `
     if redis.call('LINDEX', KEYS[1], ARGV[1]) ~= ARGV[2] then return 'changed' end
@@ -60,43 +72,32 @@ export const scripts = {
     return redis.call('JSON.GET', KEYS[1])`,
 } as const;
 
-function failureOf(conflict: "changed" | "exists"): Failure {
-  return conflict === "changed"
-    ? new Conflict()
-    : new Failure(
-        "This name already exists in the key, so nothing was saved. Edit that one, or choose another name.",
-      );
-}
-
-/** A command, and what a reply of 0 means if it is a conflict. */
-export interface Write {
-  readonly words: readonly Bytes[];
-  readonly ifZero?: "changed" | "exists";
-}
-
 export function scripted(script: string, key: Bytes, ...args: readonly Bytes[]): Write {
   return { words: ["EVAL", script, "1", key, ...args] };
 }
 
-/** Executes a write and resolves with its reply. Rejects with `Failure` on an error or a conflict. */
-export async function write(db: number, { words, ifZero }: Write): Promise<Value> {
-  const [reply = null] = await callAll(cluster.base, db, [words.map(wire)]);
-  if (isError(reply)) throw new Failure(reply.error.replace(/ script: .*/s, ""));
-  if (reply === "changed" || reply === "exists") throw failureOf(reply);
-  if (reply === 0 && ifZero !== undefined) throw failureOf(ifZero);
-  return reply;
+export function hasType(key: Bytes, type: string): Check {
+  return { words: ["TYPE", key], reply: type };
 }
 
-/** Replaces a string if it still has the value `before`, and resolves with `after`. It keeps its TTL and lease. */
-export async function writeString(db: number, key: Bytes, before: Bytes, after: Bytes): Promise<Bytes> {
+/** Returns a command that executes `words` and returns their reply if the check passes, and "changed" otherwise. */
+export function checkScript({ words: read, reply }: Check, words: readonly Bytes[]): readonly Bytes[] {
+  const script = `
+    local last = 3 + ARGV[3]
+    local found, expected = redis.call(unpack(ARGV, 4, last)), ARGV[2]
+    if type(found) == 'table' then found = found.ok end
+    if found and ARGV[1] == 'number' then found, expected = tonumber(found), tonumber(expected) end
+    if found ~= expected then return 'changed' end
+    return redis.call(unpack(ARGV, last + 1))`;
+  return scripted(script, read[1]!, typeof reply, `${reply}`, `${read.length}`, ...read, ...words).words;
+}
+
+/** Returns the write that replaces a string if it still has the value `before`. It keeps its TTL and lease. */
+export async function stringEdit(db: number, key: Bytes, before: Bytes, after: Bytes): Promise<Write> {
   const [lease = null] = await callAll(cluster.base, db, [["LEASE", "ID", wire(key)]]);
   // The user may lack permission for LEASE ID.
-  if (isError(lease) && !/^(NOPERM|ERR) /.test(lease.error)) throw new Failure(lease.error);
-  if (lease !== null && !isError(lease))
-    await write(db, scripted(scripts.editLeasedString, key, before, after, shown(lease)));
-  else if (
-    (await call(cluster.base, db, "SET", wire(key), wire(after), "IFEQ", wire(before), "KEEPTTL")) === null
-  )
-    throw new Conflict();
-  return after;
+  if (isError(lease) && !/^(NOPERM|ERR) /.test(lease.error)) throw failureOf(lease);
+  return lease === null || isError(lease)
+    ? { words: ["SET", key, after, "IFEQ", before, "KEEPTTL"], ifNone: "changed" }
+    : scripted(scripts.editLeasedString, key, before, after, shown(lease));
 }

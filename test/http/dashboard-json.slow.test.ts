@@ -44,27 +44,48 @@ test("editing a document preserves its numbers, member order, markup and TTL", p
   assert.equal(await client.call("PEXPIRETIME", "doc"), 4e12);
 });
 
+async function expectConflict(notice: string): Promise<void> {
+  await save();
+  await ui.page.getByText(notice).waitFor();
+}
+
 test("bad JSON and concurrent changes save nothing and keep the edit", program, async () => {
   const { client, page } = ui;
   await client.call("JSON.SET", "doc", "$", '{"a":1,"b":2}');
   await ui.visit("#keys/0/doc");
   await replace("2", "two");
   await expectRefusal('Line 3: "b": two');
-  await replace("two", "3");
+  await replace("two", "1 0");
+  await expectRefusal('Line 3: "b": 1 0');
+  await replace("1 0", "3");
   await client.call("JSON.SET", "doc", "$.a", "5");
-  await expectRefusal("Another client has changed this key");
+  await expectConflict("Your edit was not saved");
   assert.equal(await client.call("JSON.GET", "doc"), '{"a":5,"b":2}');
 
   await ui.button("Undo").click();
   await until(async () => (await editor().inputValue()).includes('"a": 5'));
   await replace("2", "3");
   await client.call("SET", "doc", '{"a":5,"b":2}');
-  await expectRefusal("Another client has changed this key");
-  await ui.openView("Console");
-  await page.goBack();
+  await expectConflict("The value that you were editing is not available");
   assert.match(await page.getByLabel("Unsaved edit", { exact: true }).inputValue(), /"b": 3/);
   await ui.button("Discard").click();
   await page.getByRole("textbox", { name: "Value", exact: true }).waitFor();
+});
+
+test("invalid JSON in a string is refused, or saved as it was typed", program, async () => {
+  const { client, page } = ui;
+  const value = page.getByRole("textbox", { name: "Value", exact: true });
+  for (const typed of ["1 0", "tr ue", "- 0"]) {
+    await client.call("SET", "text", "[0]");
+    await ui.visit("#keys/0/text");
+    await value.fill(`[${typed}]`);
+    await page.getByText("This is not valid JSON").waitFor();
+    await ui.button("Save").click();
+    assert.equal(await page.getByRole("dialog").count(), 0);
+    await ui.button("Text").click();
+    await save();
+    assert.equal(await client.call("GET", "text"), `[${typed}]`);
+  }
 });
 
 test("documents are created, filtered by type, measured and watched", program, async () => {

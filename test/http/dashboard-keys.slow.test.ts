@@ -2,14 +2,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { program } from "../support/browser.ts";
 import { Dashboard } from "../support/dashboard.ts";
-import { until } from "../support/until.ts";
 
 const ui = new Dashboard();
 const latin1 = (text: string): Buffer => Buffer.from(text, "latin1");
 const stored = async (key: string): Promise<string> =>
   (await ui.client.callForBytes("GET", key)).toString("latin1");
 const field = (name: string) => ui.page.getByRole("textbox", { name, exact: true });
-const conflict = "Another client has changed this key";
+const conflict = "This key has changed since it was loaded";
 
 async function save(): Promise<void> {
   await ui.button("Save").click();
@@ -248,7 +247,7 @@ test("a stream is created and renamed, and its groups are managed", program, asy
   await page.getByRole("button", { name: "orders stream" }).waitFor();
   await page.getByRole("heading", { name: "orders", exact: true }).waitFor();
   await ui.button("Set TTL").click();
-  await page.getByLabel("TTL in seconds").fill("7200");
+  await page.getByLabel("TTL (leave empty").fill("7200");
   await ui.confirm("Save");
   await page.getByText(/^Expires in/).waitFor();
   const [[id, fields]] = (await client.call("XRANGE", "orders", "-", "+")) as [[string, string[]]];
@@ -278,41 +277,4 @@ test("a stream is created and renamed, and its groups are managed", program, asy
   await ui.button("Destroy").click();
   await ui.confirm("Destroy");
   assert.deepEqual(await client.call("XINFO", "GROUPS", "orders"), []);
-});
-
-test("after a conflict, nothing can be overwritten until the key is reloaded", program, async () => {
-  const { client, page } = ui;
-  const dialog = page.getByRole("dialog");
-  const expectConflict = async (action: string): Promise<void> => {
-    await ui.button(action, dialog).click();
-    await dialog.getByText(conflict).waitFor();
-    assert.deepEqual(
-      await dialog.getByRole("button", { name: new RegExp(`${action}|Cancel`) }).allInnerTexts(),
-      ["Cancel"],
-    );
-    await ui.confirm("Cancel");
-  };
-  await client.call("SET", "text", "old");
-  await ui.visit("#keys/0/text");
-  await field("Value").fill("mine");
-  await client.call("SET", "text", "theirs");
-  await ui.button("Save").click();
-  await expectConflict("Overwrite");
-  await field("Value").fill("still mine");
-  await page.getByText("The stored value has changed").waitFor();
-  assert.equal(await ui.button("Save").isDisabled(), true);
-  await ui.button("Reload").click();
-  await ui.confirm("Discard");
-  await until(async () => (await field("Value").inputValue()) === "theirs");
-  await replace("theirs", "ours");
-  await save();
-  assert.equal(await stored("text"), "ours");
-
-  await client.call("HSET", "hash", "visits", "old");
-  await ui.visit("#keys/0/hash");
-  await ui.button("Edit", ui.row("visits")).click();
-  await field("Value").fill("mine");
-  await client.call("HSET", "hash", "visits", "theirs");
-  await expectConflict("Save");
-  await ui.row("theirs").waitFor();
 });

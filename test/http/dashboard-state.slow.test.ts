@@ -59,7 +59,7 @@ test("an edit survives other keys, a rename, and changes by other clients", prog
   await client.call("SET", "second", "theirs");
   await page.getByRole("link", { name: "second" }).click();
   await page.getByText("The stored value has changed").waitFor();
-  assert.ok(await ui.button("Save").isDisabled());
+  assert.equal(await field("Current value").inputValue(), "theirs");
   await ui.openView("Clients");
   await client.call("DEL", "second");
   await page.goBack();
