@@ -101,7 +101,7 @@ export class VirtualJobs implements AsyncDisposable {
   /** Resolves with the owner of each pending entry. A generated name is shown as "consumer". */
   async owners(): Promise<string[]> {
     const pending = (await this.call("XPENDING jobs g - + 100")) as string[][];
-    return pending.map(([, owner]) => owner!.replace(/^[\da-f]{16}$/, "consumer"));
+    return pending.map(([, owner]) => owner!.replace(/^localhost\/.+\/[\da-f]{16}$/, "consumer"));
   }
 
   async deadLetters(): Promise<string[]> {

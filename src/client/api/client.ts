@@ -1,3 +1,4 @@
+import { hostname } from "node:os";
 import { systemClock } from "../../platform/clock.ts";
 import { systemDialer } from "../../platform/net/net-connect.ts";
 import { systemRandom } from "../../platform/random.ts";
@@ -37,7 +38,7 @@ export class KvClient extends Namespace {
   constructor(options?: Addresses | KvClientOptions);
   constructor(addresses: Addresses, options?: KvClientOptions);
   constructor(given?: Addresses | KvClientOptions, options?: KvClientOptions) {
-    const outside = { dialer: systemDialer, clock: systemClock };
+    const outside = { dialer: systemDialer, clock: systemClock, host: hostname() };
     const core = new ClientCore(settingsOf(given, options), outside, () => systemRandom.uint32() / 2 ** 32);
     super(core, "");
     this.#core = core;

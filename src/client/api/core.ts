@@ -15,6 +15,7 @@ import {
   KvClientError,
   refusedError,
 } from "../errors.ts";
+import type { Origin } from "../jobs/consumer-name.ts";
 import { SharedLoads } from "../loading/shared-loads.ts";
 import { aborts } from "../operations/aborts.ts";
 import { ask } from "../operations/ask.ts";
@@ -52,6 +53,7 @@ const discoveryMsMax = 1_000;
 /** The implementation behind `KvClient`. It owns the client's components and runs commands as operations. */
 export class ClientCore implements Coordinator, Listening {
   readonly prefix: Prefix = "";
+  readonly origin: Origin;
   readonly events: Events = new Events();
   readonly watches: SharedWatches = new SharedWatches(this);
   readonly loads: SharedLoads;
@@ -70,6 +72,7 @@ export class ClientCore implements Coordinator, Listening {
   readonly #end = new AbortController();
 
   constructor(settings: Settings, environment: ClientEnvironment, random: () => number) {
+    this.origin = { host: environment.host ?? "localhost", client: settings.name };
     this.#settings = settings;
     this.#environment = environment;
     this.#random = random;

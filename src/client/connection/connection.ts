@@ -67,6 +67,8 @@ export interface CallOptions {
 export interface ClientEnvironment {
   readonly dialer: Dialer;
   readonly clock: Clock;
+  /** The name of this machine; "localhost" by default. */
+  readonly host?: string;
 }
 
 const keepAliveMs = 60_000;

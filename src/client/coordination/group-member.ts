@@ -8,6 +8,7 @@ import type { OperationOptions } from "../api/runner.ts";
 import type { Script } from "../api/script.ts";
 import { readEntries, type StreamEntry } from "../api/stream.ts";
 import type { KvClientError } from "../errors.ts";
+import { consumerNameOf } from "../jobs/consumer-name.ts";
 import { Claims } from "./claims.ts";
 import { createGroup, release } from "./group-scripts.ts";
 import { Interruptions, isRetryable, lacksSpace } from "./interruptions.ts";
@@ -39,7 +40,7 @@ export class GroupMember {
   /** The stream's key, including the prefix. */
   readonly stream: Key;
   readonly group: string;
-  readonly name: string = systemRandom.bytes(8).toString("hex");
+  readonly name: string;
   readonly takeOverMs: number;
   readonly claims: Claims;
   readonly interruptions: Interruptions;
@@ -66,6 +67,7 @@ export class GroupMember {
     this.#client = client;
     this.stream = prefixed(client.prefix, stream);
     this.group = group;
+    this.name = consumerNameOf(client.origin, systemRandom.bytes(8).toString("hex"));
     this.takeOverMs = takeOver;
     this.claims = new Claims(client, takeOver);
     this.#stop = either(client.signal, signal);

@@ -6,6 +6,7 @@ import type { Bulk, Key } from "../api/commands.ts";
 import type { Lease } from "../api/lease.ts";
 import { type Prefix, prefixed, unprefixed } from "../api/prefix.ts";
 import type { AcquireOptions, ReadOptions, Runner } from "../api/runner.ts";
+import type { Origin } from "../jobs/consumer-name.ts";
 import type { SharedWatches } from "./shared-watches.ts";
 
 /** The part of the client that locks, leases, watches and the other coordination classes depend on. */
@@ -15,6 +16,7 @@ export interface Coordinator extends Runner {
    * add it only when they build a command.
    */
   readonly prefix: Prefix;
+  readonly origin: Origin;
   acquire(options?: AcquireOptions): Promise<Lease>;
   readonly watches: SharedWatches;
   /** Aborted when the client is closed. */
@@ -32,6 +34,7 @@ export interface Coordinator extends Runner {
 export function withPrefix(client: Coordinator, prefix: Prefix): Coordinator {
   return {
     prefix,
+    origin: client.origin,
     watches: client.watches,
     signal: client.signal,
     run: client.run.bind(client),
