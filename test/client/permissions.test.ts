@@ -1,12 +1,21 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
+import { hostname } from "node:os";
 import { test } from "node:test";
-import { type Job, KvClient, type KvClientOptions, type Namespace } from "../../src/client/index.ts";
+import {
+  type Job,
+  KvClient,
+  type KvClientError,
+  type KvClientOptions,
+  type Namespace,
+} from "../../src/client/index.ts";
+import { parseConsumerName } from "../../src/client/jobs/consumer-name.ts";
 import type { Reply } from "../../src/protocol/reply.ts";
 import { runKvorum } from "../support/command-line.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { until } from "../support/until.ts";
+import { startWorker } from "./workers.ts";
 
 const denied = { code: "NOPERM", applied: "no" };
 const plain = "+@read +@write ~app:*";
@@ -161,6 +170,59 @@ test("a worker that lacks a permission for later takes no job and creates no gro
     );
     assert.deepEqual(await run.admin.call("XINFO", "GROUPS", "app:q"), []);
   }
+});
+
+test("a retry without one of its permissions changes nothing", async () => {
+  for (const lack of ["xinsert", "xgroup|setid", "xclaim", "xdel"]) {
+    await using run = await start(`+@all ~app:* -${lack}`);
+    const jobs = run.admin.jobs("app:q");
+    await run.admin.call("XGROUP", "CREATE", "app:q", "newer", 0, "MKSTREAM");
+    await run.admin.call("XGROUP", "CREATE", "app:q", "g", "5-0");
+    const letter = await jobs.deadLetters.add({ job: "1-1", group: "g", payload: "1" } as never);
+    const state = () => run.admin.call("XINFO", "STREAM", "app:q", "FULL");
+    const before = await state();
+    await assert.rejects(run.app.jobs("q").retry(letter), (error: KvClientError) => {
+      assert.equal(error.code, "NOPERM");
+      return error.message.includes(`'${lack}' command`);
+    });
+    assert.deepEqual([await state(), await jobs.deadLetters.size()], [before, 1], lack);
+    await run.admin.call("ACL", "SETUSER", "app", `+${lack}`);
+    assert.equal(await run.app.jobs("q").retry(letter), true);
+  }
+});
+
+for (const [lack, backoff, delay] of [
+  ["zadd", [60_000], undefined],
+  ["zadd", [], 3_600_000],
+  ["xackdel", [], undefined],
+] as const)
+  test(`a worker that loses ${lack} leaves no ${delay ? "delayed" : "failed"} job half moved`, async () => {
+    await using run = await start("+@all ~app:*");
+    const jobs = run.admin.jobs("app:q");
+    await jobs.add("first");
+    const handler = async (): Promise<void> => {
+      await run.admin.call("ACL", "SETUSER", "app", `-${lack}`);
+      if (delay === undefined) throw new Error("failed");
+      await jobs.add("second", { delay });
+    };
+    await assert.rejects(run.app.consume("q", "g", handler, { backoff }), { code: "NOPERM" });
+    assert.deepEqual(await run.admin.call("XPENDING", "app:q", "g", "-", "+", 9, "kvorum:delayed"), []);
+    assert.equal(await jobs.deadLetters.size(), 0);
+  });
+
+test("each worker has its own name, with its host and the name of its client", async () => {
+  await using run = await start("+@all ~app:*", { name: "kvorum:mail/er" });
+  const jobs = run.admin.jobs("app:q");
+  const release = Promise.withResolvers<void>();
+  await using _first = startWorker(run.app, "q", () => release.promise);
+  await using _second = startWorker(run.app, "q", () => release.promise);
+  using _release = { [Symbol.dispose]: release.resolve };
+  for (const job of [1, 2]) await jobs.add(job);
+  await until(async () => (await jobs.counts("g")).running === 2);
+  const pending = (await run.admin.call("XPENDING", "app:q", "g", "-", "+", 9)) as string[][];
+  const [first, second] = pending.map(([, name]) => parseConsumerName(name!));
+  assert.deepEqual([first?.host, first?.client], [hostname(), "kvorum:mail/er"]);
+  assert.notEqual(first?.id, second?.id);
 });
 
 for (const way of ["return", "close"] as const)

@@ -1,6 +1,6 @@
 import { acknowledgeJobIfWritableSource, acknowledgeJobSource } from "../../protocol/job-scripts.ts";
 import { Script } from "../api/script.ts";
-import { entryFunctions } from "../jobs/queue-scripts.ts";
+import { entryFunctions, permissionFunction } from "../jobs/queue-scripts.ts";
 
 // The Lua scripts of stream consumers. The group's pending entries list is the only record of who holds an
 // entry, and its delivery count is the number of the attempt. An entry that no worker holds belongs to one of
@@ -90,9 +90,10 @@ if #found > 0 then removeIfEmpty(returned) end
 return entries`);
 
 /** The beginning of the scripts for jobs, whose further keys are the schedule and the dead-letter stream. */
-export const workerFunctions: string = `${member}${entryFunctions}
+export const workerFunctions: string = `${member}${entryFunctions}${permissionFunction}
 local schedule, deadLetters, refused = KEYS[2], KEYS[3], 'kvorum:refused'
 local function postpone(id, attempts, due)
+  assertAllowed('ZADD', schedule, due, id)
   if assign(delayed, id, attempts) then redis.call('ZADD', schedule, due, id) end
 end
 local function addDeadLetter(id, payload, attempts, ...)
@@ -102,6 +103,7 @@ end
 local function deadLetter(id, attempts, ...)
   local entry = assign(me, id, attempts)
   if not entry then return end
+  assertAllowed('XACKDEL', stream, group, 'ACKED', 'IDS', 1, id)
   addDeadLetter(id, field(entry, 'payload') or cjson.encode(entry[2]), attempts, ...)
   redis.call('XACKDEL', stream, group, 'ACKED', 'IDS', 1, id)
 end`;

@@ -47,6 +47,7 @@ end`;
  */
 const scheduling = `
 local function scheduleAll(dueTimes)
+  assertAllowed('ZADD', schedule, dueTimes[1], dueTimes[2])
   local dueById, words, members = {}, {}, {}
   for i = 2, #dueTimes, 2 do dueById[dueTimes[i]], words[i / 2] = dueTimes[i - 1], dueTimes[i] end
   for _, option in ipairs({ 'RETRYCOUNT', 0, 'JUSTID' }) do words[#words + 1] = option end

@@ -191,6 +191,16 @@ for _, group in ipairs(groups) do
 end
 return 1`;
 
+/**
+ * Defines `assertAllowed`, which fails with NOPERM if the user may not execute a command. A script that fails is not
+ * rolled back, so it checks its later writes before the first one. The denied command is sent, so that ACL LOG has it.
+ */
+export const permissionFunction: string = `
+local function assertAllowed(...)
+  if redis.acl_check_cmd(...) then return end
+  error({ err = (string.gsub(redis.pcall(...).err, '^ERR ACL failure in script:', 'NOPERM')) })
+end`;
+
 /** The error of the dead letter of an entry that is not a job. */
 export const invalidPayload = "the entry has no payload field with valid JSON; add jobs with jobs(key).add";
 
@@ -201,7 +211,7 @@ export const invalidPayload = "the entry has no payload field with valid JSON; a
  *
  * If the letter cannot be retried, the reason is an error, or a string if ARGV[2] is given.
  */
-export const retrySource: string = `#!lua flags=allow-oom${queueFunctions}
+export const retrySource: string = `#!lua flags=allow-oom${queueFunctions}${permissionFunction}
 local stream, deadLetters = KEYS[1], KEYS[2]
 local function refuse(code, reason) return ARGV[2] and reason or redis.error_reply(code .. ' ' .. reason) end
 local letter = entryOf(deadLetters, ARGV[1])
@@ -214,18 +224,19 @@ local own
 for _, group in ipairs(groups) do if group.name == name then own = group end end
 if not own then return refuse('NOGROUP', 'the group of the dead letter no longer exists: start one of its workers') end
 -- A group that was created after the job had left the stream may not have passed its ID, and must skip it.
-local newer = {}
+local writes = { { 'XINSERT', stream, id, 'payload', field(letter, 'payload') } }
 for _, group in ipairs(entryOf(stream, id) and {} or groups) do
   if group ~= own and isAfter(id, group.lastId) then
     if redis.call('XRANGE', stream, '(' .. group.lastId, id, 'COUNT', 1)[1] then
       return refuse('ERR', 'the group "' .. group.name .. '" would receive the job too: start its workers, or destroy it')
     end
-    newer[#newer + 1] = group.name
+    writes[#writes + 1] = { 'XGROUP', 'SETID', stream, group.name, id }
   end
 end
-redis.call('XINSERT', stream, id, 'payload', field(letter, 'payload'))
-for _, other in ipairs(newer) do redis.call('XGROUP', 'SETID', stream, other, id) end
 if not isAfter(id, own.lastId) and #redis.call('XPENDING', stream, name, id, id, 1) == 0 then
-  redis.call('XCLAIM', stream, name, 'kvorum:returned', 0, id, 'RETRYCOUNT', 0, 'FORCE', 'JUSTID')
+  writes[#writes + 1] = { 'XCLAIM', stream, name, 'kvorum:returned', 0, id, 'RETRYCOUNT', 0, 'FORCE', 'JUSTID' }
 end
-return redis.call('XDEL', deadLetters, letter[1])`;
+writes[#writes + 1] = { 'XDEL', deadLetters, letter[1] }
+for _, words in ipairs(writes) do assertAllowed(unpack(words)) end
+for _, words in ipairs(writes) do redis.call(unpack(words)) end
+return 1`;
