@@ -42,16 +42,18 @@ function IndexName({ name, keyType, prefixes }: IndexInfo) {
   );
 }
 
-function Failures({ failures, lastFailure }: IndexInfo) {
+function Failures({ failures, latestFailures = [] }: IndexInfo) {
   if (failures === 0) return <span class="soft">none</span>;
+  const others = failures - latestFailures.length;
   return (
     <>
       {number(failures)}
-      {lastFailure && (
-        <small class="clamped">
-          Last: <KeyLink db={0} name={lastFailure.key} />: {label(lastFailure.error)}
+      {latestFailures.map(({ key, error }) => (
+        <small key={key} class="clamped">
+          <KeyLink db={0} name={key} />: {label(error)}
         </small>
-      )}
+      ))}
+      {others > 0 && others < failures && <small>and {number(others)} more</small>}
     </>
   );
 }

@@ -142,7 +142,8 @@ export interface IndexInfo {
   readonly bytes: number;
   /** The number of keys that were not indexed because of an invalid value. */
   readonly failures: number;
-  readonly lastFailure?: { readonly key: string; readonly error: string };
+  /** Some of those keys, the most recently written first. A member of release 0.6.0 omits them. */
+  readonly latestFailures?: readonly { readonly key: string; readonly error: string }[];
   /** The completed part of the build, from 0 to 1. */
   readonly progress: number;
   /** Whether the build has paused because the member has reached maxmemory. */

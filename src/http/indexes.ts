@@ -23,7 +23,7 @@ export function indexesFor(
     const args = encodeArguments([Buffer.from("FT.INFO"), Buffer.from(name, "latin1")]);
     if (denialOf(user, info, args, 0, engineVersionMax, indexes) !== undefined) continue;
     if (listed.length === limits.overviewIndexesMax) return { indexes: listed, hasMoreIndexes: true };
-    const { documents, bytes, failures, lastFailure, progress, isPaused } = statistics;
+    const { documents, bytes, failures, latestFailures, progress, isPaused } = statistics;
     const { keyType, prefixes } = schema;
     listed.push({
       name,
@@ -32,7 +32,7 @@ export function indexesFor(
       documents,
       bytes,
       failures,
-      ...(lastFailure && { lastFailure }),
+      latestFailures,
       progress,
       isPaused,
     });

@@ -17,7 +17,7 @@ const unfillable: Readonly<Record<string, string>> = {
     dumpElementsMax dumpBytesMax dumpPayloadBytesMax dumpUnslicedElementsMax dumpGroupRowsMax migrateAttemptsMax
     backupReadBytesMax watchAheadRevisionsMax turnBytesMax countedChannelBytesMax orderedTransactionBytesMax
     restBodyBytesMax restCommandsMax commandNamesMax clientNameBytesMax clientIdsMax userBytesMax passwordBytesMax
-    configPatternsMax configPatternBytesMax quickArgumentsMax quickBytesMax errorCodeBytesMax lockNameBytesMax
+    configPatternsMax configPatternBytesMax quickArgumentsMax quickBytesMax errorCodeBytesMax lockNameBytesMax indexFailureBytesMax
     overviewIndexesMax listedLeasesMax listedLeaseKeysMax listedLockKeysMax httpBodyBytesMax httpCommandsMax httpReplyBytesMax
     extendedLeasesMax regexBytesMax regexStatesMax scriptMemoryBytesMax scriptStringLengthMax scriptFrameWordsMax
     scriptStackWordsMax functionMetadataBytesMax http2HeaderBytesMax etcdRequestBytesMax etcdOperationsMax

@@ -34,7 +34,12 @@ test("indexes are listed with their documents, memory, failures and builds", pro
   await run("FT.CREATE <b>bücher</b> PREFIX 2 book: é: SCHEMA year NUMERIC", "HSET book:1 year 1999");
   await shows("<b>bücher</b>", /HASH · book:\*, é:\* \| 1 \| [\d.]+ (?:bytes|KiB) \| none \| complete$/);
   await run("HSET é:2 year unknown");
-  await shows("bücher", / \| 1Last: é:2: .+ \| complete$/);
+  await shows("bücher", / \| 1é:2: .+ \| complete$/);
+  await run(...[3, 4, 5, 6, 7, 8].map((book) => `HSET book:${book} year soon`));
+  await shows("bücher", / \| 7book:8: .+book:4: .+and 2 more \| complete$/);
+  await run("HSET book:8 year 2001", "DEL book:3 book:4 book:5 book:6");
+  await shows("bücher", / \| 2book:7: .+é:2: .+ \| complete$/);
+  assert.match(String(await ui.client.call("FT.INFO", "<b>bücher</b>")), /last indexing error key,book:7,/);
 
   const textOf = (note: number): string => Array.from({ length: 40 }, (_, at) => `${note}x${at}`).join(" ");
   await ui.client.pipeline(Array.from({ length: 5_000 }, (_, i) => ["HSET", `note:${i}`, "text", textOf(i)]));

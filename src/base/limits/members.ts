@@ -99,6 +99,10 @@ export const memberLimits = {
   httpConnectionsMax: 100,
   /** Maximum number of search indexes in an overview, which a dashboard requests from every member each second. */
   overviewIndexesMax: 100,
+  /** The number of failed documents that an overview names for each index. */
+  indexFailuresListed: 5,
+  /** Maximum length of the error that is stored for such a document. The list also ends once its keys exceed this. */
+  indexFailureBytesMax: 512,
   /** Timeout for receiving an HTTP monitoring request, which has one line and a few headers. */
   httpRequestMsMax: 10_000,
   /**

@@ -3,6 +3,7 @@ import { type Analysis, oversized, sortTextOf, wordWeightOf } from "../../search
 import type { Values } from "../../search/document.ts";
 import { cellOf } from "../../search/evaluation/locations.ts";
 import { oversizedTerm, spaceOf, spaces } from "../../search/evaluation/reader.ts";
+import type { IndexFailure } from "../../search/replies/info.ts";
 import type { Field, Schema } from "../../search/schema.ts";
 import { storedVectors } from "../../search/vectors/distance.ts";
 import { elementBytesOf, type Vectors } from "../../search/vectors/elements.ts";
@@ -11,6 +12,7 @@ import {
   Documents,
   deadlinesField,
   entryWords,
+  errorField,
   failed,
   payloadWords,
   positionAt,
@@ -29,7 +31,7 @@ export class Content {
   readonly documents: Documents;
   readonly terms: Terms;
   readonly ordered: OrderedEntries;
-  /** The documents that could not be indexed. They have records, but no entries. */
+  /** The documents that could not be indexed. They have records, but no entries, and are in `spaces.failures`. */
   failures = 0;
   /** The sums over all documents. */
   totalLength = 0;
@@ -51,19 +53,34 @@ export class Content {
     return this.documents.records.usedBytes + this.terms.records.usedBytes + this.ordered.usedBytes;
   }
 
+  /** The most recently written documents that could not be indexed. The list is shorter if their keys are long. */
+  get latestFailures(): IndexFailure[] {
+    const { documents } = this;
+    const failures: IndexFailure[] = [];
+    let keyBytes = 0;
+    for (const id of this.ordered.first(spaces.failures, limits.indexFailuresListed)) {
+      const key = textOf(documents.records.readName(id, section));
+      failures.push({ key, error: textOf(documents.readSection(id, errorField, section)!) });
+      keyBytes += key.length;
+      if (keyBytes > limits.indexFailureBytesMax) break;
+    }
+    return failures;
+  }
+
   /**
-   * Adds a document, or replaces the one with the ID `known`. `hash` is that of the key in `Documents.records`. Without
-   * an analysis, the document has failed. If its terms take more than `bytesMax`, it becomes oversized.
+   * Adds a document, or replaces the one with the ID `known`. `hash` is that of the key in `Documents.records`. `outcome`
+   * is its analysis, or the reason why that has failed. If its terms take more than `bytesMax`, it becomes oversized.
    */
   put(
     known: number,
     key: Span,
     hash: number,
     version: Version,
-    analysis: Analysis | undefined,
+    outcome: Analysis | string,
     bytesMax: number,
   ): void {
     const { documents } = this;
+    let analysis = typeof outcome === "string" ? undefined : outcome;
     if (known !== 0) this.#count(known, -1);
     const reused = known === 0 || this.#retire(known) ? 0 : known;
     const length = analysis === undefined ? failed : this.#collectTerms(analysis, bytesMax);
@@ -74,6 +91,8 @@ export class Content {
     if (analysis === oversized) list.add(this.terms.intern(spaces.missing, oversizedTerm), 0);
     const entryCount = list.finish();
     const sections = analysis === undefined ? [] : this.#sectionsOf(analysis);
+    if (typeof outcome === "string")
+      sections.push({ field: errorField, value: outcome.slice(0, limits.indexFailureBytesMax) });
     if (version.deadlines.length > 0) sections.push({ field: deadlinesField, value: version.deadlines });
     const id = reused || documents.add(key, hash, payloadWords(entryCount, sections));
     if (reused === 0) this.views?.noteAdded(id);
@@ -137,8 +156,11 @@ export class Content {
 
   #count(id: number, sign: 1 | -1): void {
     const length = this.documents.lengthOf(id);
-    if (length === failed) this.failures += sign;
-    else this.totalLength += sign * length;
+    if (length === failed) {
+      this.failures += sign;
+      // The negated revision puts the latest failure first.
+      this.ordered[sign > 0 ? "add" : "remove"](spaces.failures, -this.documents.revisionOf(id), id);
+    } else this.totalLength += sign * length;
     this.entryCount += sign * this.documents.entryCountOf(id);
   }
 
@@ -249,6 +271,10 @@ function orderedOf({ type }: Field, numbers: Numbers): Numbers {
   const cells: number[] = [];
   for (let at = 0; at < numbers.length; at += 2) cells.push(cellOf(numbers[at]!, numbers[at + 1]!));
   return cells;
+}
+
+function textOf({ bytes, from, to }: Span): string {
+  return bytes.toString("latin1", from, to);
 }
 
 function numbersIn(stored: Span | undefined): readonly number[] {

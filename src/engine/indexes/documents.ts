@@ -22,6 +22,8 @@ export interface Section {
 
 /** The `field` of the section that has `Version.deadlines`. */
 export const deadlinesField = -1;
+/** The `field` of the section that says why a document could not be indexed. */
+export const errorField = -2;
 /** The `length` of a document that could not be indexed. */
 export const failed = -1;
 /** An entry is a term, the document's position among those of the term, and a field ID with the number of occurrences there. */

@@ -37,6 +37,31 @@ function statistics() {
   return c.engine.indexes.statisticsOf(c.engine.indexes.find("i")!);
 }
 
+test("an index names the latest documents that still fail", () => {
+  using _ = lowerLimits({ indexFailuresListed: 2 });
+  const failing = (): string => {
+    while (c.engine.maintain());
+    const { failures, latestFailures } = statistics();
+    for (const { error } of latestFailures) assert.match(error, /./);
+    return [failures, ...latestFailures.map(({ key }) => key.slice(0, 4))].join(" ");
+  };
+  for (const key of ["b", "d", "a", "c"]) c.run("HSET", key, "n", "x");
+  create("i", "SCHEMA n NUMERIC");
+  assert.equal(failing(), "4 c a");
+  for (const [line, expected] of [
+    ["HSET c n 1", "3 a d"],
+    ["HSET b n y", "3 b a"],
+    ["RENAME a e", "3 e b"],
+    [`RENAME e ${"long".repeat(200)}`, "3 long"],
+    [`DEL ${"long".repeat(200)} b`, "1 d"],
+    ["HDEL d n", "0"],
+  ] as const) {
+    const [name, ...words] = line.split(" ");
+    c.run(name!, ...words);
+    assert.equal(failing(), expected, line);
+  }
+});
+
 const removals: Record<string, () => void> = {
   "FT.DROPINDEX": () => c.run("FT.DROPINDEX", "i"),
   FLUSHDB: () => c.run("FLUSHDB"),

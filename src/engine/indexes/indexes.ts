@@ -411,7 +411,7 @@ const notStarted: IndexStatistics = {
   bytes: 0,
   vectorBytes: 0,
   failures: 0,
-  lastFailure: undefined,
+  latestFailures: [],
   progress: 0,
   isPaused: false,
 };

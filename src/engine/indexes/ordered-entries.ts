@@ -66,6 +66,13 @@ export class OrderedEntries implements TreeOwner {
     }
   }
 
+  /** Returns the IDs of the first `count` entries of a space of numbers. */
+  first(space: number, count: number): number[] {
+    // Counting leaves the cursor on the first entry.
+    const length = Math.min(count, this.count(space, Number.NEGATIVE_INFINITY, Number.POSITIVE_INFINITY));
+    return Array.from({ length }, () => this.#readEntry().view.getInt32(found.to - 4));
+  }
+
   moveNodes(move: MoveNodes): void {
     this.#change((tree) => {
       tree.root = move(tree.root, tree.height, shape);

@@ -37,7 +37,6 @@ export class SearchIndex {
   readonly #keyspace: Keyspace;
   readonly #memory: IndexMemory;
   readonly #content: Content;
-  #lastFailure: IndexStatistics["lastFailure"];
   /** The estimated CPU time of the running slice, in the steps of costs.ts. */
   #steps = 0;
 
@@ -67,7 +66,7 @@ export class SearchIndex {
   }
 
   get statistics(): Omit<IndexStatistics, "isPaused"> {
-    const { documents, terms, entryCount, vectorBytes, failures } = this.#content;
+    const { documents, terms, entryCount, vectorBytes, failures, latestFailures } = this.#content;
     return {
       documents: documents.records.size - failures,
       terms: terms.records.size,
@@ -75,7 +74,7 @@ export class SearchIndex {
       bytes: this.residentBytes,
       vectorBytes,
       failures,
-      lastFailure: this.#lastFailure,
+      latestFailures,
       progress: this.build?.progress ?? 1,
     };
   }
@@ -172,7 +171,8 @@ export class SearchIndex {
     if (handle !== 0) this.omittedHash = Math.min(this.omittedHash, this.#keyspace.hashOf(handle));
   }
 
-  #analyze(handle: number, bytesMax: number): Analysis | undefined {
+  /** Returns the error message if the document cannot be indexed. */
+  #analyze(handle: number, bytesMax: number): Analysis | string {
     const meter = new Meter();
     try {
       const analysis = analyze(this.schema, openDocument(this.#keyspace, handle), meter, bytesMax);
@@ -182,9 +182,8 @@ export class SearchIndex {
       return analysis;
     } catch (error) {
       if (!(error instanceof SearchError)) throw error;
-      this.#lastFailure = { key: key.bytes.toString("latin1", key.from, key.to), error: error.message };
       this.#steps += stepsPerFailure;
-      return undefined;
+      return error.message;
     } finally {
       this.#steps += meter.steps;
     }

@@ -60,12 +60,12 @@ export interface Stored extends Bytes {
 }
 
 /** The namespaces of terms. A term in `missing` is the ID of a field that has no value. `deadlines` has only numbers. */
-export const spaces = { words: 0, stems: 1, missing: 2, deadlines: 3 } as const;
+export const spaces = { words: 0, stems: 1, missing: 2, deadlines: 3, failures: 4 } as const;
 
 /** The term in `spaces.missing` of a document that exceeds a limit. */
 export const oversizedTerm = "oversized";
 
 /** The namespace of a field's tags or numbers. */
 export function spaceOf({ id }: Field): number {
-  return id + 4;
+  return id + 5;
 }

@@ -2,6 +2,12 @@ import type { ReplyWriter } from "../../protocol/reply-writer.ts";
 import type { Field, Schema } from "../schema.ts";
 import { defaultStopWords } from "../text/words.ts";
 
+/** A key that is not indexed, and the reason. Both strings are latin1. */
+export interface IndexFailure {
+  readonly key: string;
+  readonly error: string;
+}
+
 /** The state of an index on one member. */
 export interface IndexStatistics {
   readonly documents: number;
@@ -14,7 +20,8 @@ export interface IndexStatistics {
   readonly vectorBytes: number;
   /** The number of keys that were not indexed because of an invalid value. */
   readonly failures: number;
-  readonly lastFailure: { readonly key: string; readonly error: string } | undefined;
+  /** Some of those keys, the most recently written first. */
+  readonly latestFailures: readonly IndexFailure[];
   /** The finished part of the build, from 0 to 1. It is 1 only when the index is built. */
   readonly progress: number;
   /** Whether indexing waits for memory. */
@@ -33,7 +40,8 @@ const simpleText = /^[ -~]{0,1024}$/;
  * The figures of structures that only Redis has are 0.
  */
 export function writeInfo(out: ReplyWriter, name: string, schema: Schema, statistics: IndexStatistics): void {
-  const { documents, records, bytes, vectorBytes, failures, lastFailure, progress } = statistics;
+  const { documents, records, bytes, vectorBytes, failures, progress } = statistics;
+  const [lastFailure] = statistics.latestFailures;
   const zero = double(0);
   map({
     index_name: name,

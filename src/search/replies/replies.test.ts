@@ -157,7 +157,7 @@ const built: IndexStatistics = {
   bytes: 3 * 2 ** 20,
   vectorBytes: 2 ** 20,
   failures: 0,
-  lastFailure: undefined,
+  latestFailures: [],
   progress: 1,
   isPaused: false,
 };
@@ -216,8 +216,8 @@ test("FT.INFO describes the options and flags of each field", () => {
 });
 
 test("FT.INFO shows a paused build and the last failure", () => {
-  const lastFailure = { key: "k\r\n", error: "e\r\n" };
-  const paused = { documents: 0, records: 0, progress: 0.25, isPaused: true, failures: 2, lastFailure };
+  const latestFailures = [{ key: "k\r\n", error: "e\r\n" }];
+  const paused = { documents: 0, records: 0, progress: 0.25, isPaused: true, failures: 2, latestFailures };
   const reply = info(3, "SCHEMA a TAG", paused);
   const { indexing, percent_indexed, records_per_doc_avg, bytes_per_record_avg } = reply;
   assert.deepEqual([indexing, percent_indexed, records_per_doc_avg, bytes_per_record_avg], [1, 0.25, 0, 0]);
