@@ -28,7 +28,10 @@ export async function executeCommands(
   onBegin: (client: InnerClient) => void,
 ): Promise<CommandsResponse> {
   const { db = 0, commands, expected = [] } = await readCommandsRequest(server, request, stream);
-  const client = new InnerClient(server, stream, () => client.close(pushes), { spansShards: true });
+  const client = new InnerClient(server, stream, () => client.close(pushes), {
+    spansShards: true,
+    isPolling: true,
+  });
   const timeoutTimer = server.clock.after(limits.httpCommandMsMax, () => client.close(timedOut));
   const onDisconnect = (): void => client.close();
   request.socket.once("close", onDisconnect);
@@ -58,7 +61,7 @@ export async function follow(
   stream: Stream,
 ): Promise<void> {
   const { db = 0, commands } = await readCommandsRequest(server, request, stream);
-  const writeLine = (line: FollowLine): void => writeJsonLine(response, line);
+  const writeLine = (line: FollowLine): void => writeJsonLine(response, line, client);
   let bufferedPushes: (readonly Reply[])[] | undefined = [];
   const client = new InnerClient(server, stream, (message) => {
     if (bufferedPushes === undefined) writeLine({ push: message.map(jsonOf) });
@@ -73,13 +76,18 @@ export async function follow(
   client.whenClosed(() => response.end());
 }
 
-/** Writes one line of a streamed response. Disconnects a client that reads too slowly. */
-export function writeJsonLine(response: ServerResponse, line: unknown): void {
+/**
+ * Writes one line of a streamed response. If the browser reads too slowly, it closes `client` and ends the response. The
+ * earlier lines are still sent, so that a watch that resumes gets past a revision that exceeds the limit by itself.
+ */
+export function writeJsonLine(response: ServerResponse, line: unknown, client: InnerClient): void {
   if (response.destroyed || response.writableEnded) return;
   if (!response.headersSent)
     response.writeHead(200, { "content-type": "application/x-ndjson", "cache-control": "no-store" });
-  if (response.writableLength > limits.httpUnreadBytesMax) response.destroy();
-  else response.write(`${JSON.stringify(line)}\n`);
+  if (response.writableLength > limits.httpUnreadBytesMax) {
+    response.end();
+    client.close();
+  } else response.write(`${JSON.stringify(line)}\n`);
 }
 
 /**

@@ -38,7 +38,8 @@ export class Consoles {
       throw new HttpError(400, 'expected {"db": NUMBER}');
     if (response.destroyed) return;
     let id = -1;
-    const write = (line: ConsoleLine): void => writeJsonLine(response, { ...line, state: this.#stateOf(id) });
+    const write = (line: ConsoleLine): void =>
+      writeJsonLine(response, { ...line, state: this.#stateOf(id) }, client);
     const client = new InnerClient(server, stream, (message) => write({ push: message.map(consoleJsonOf) }));
     response.once("close", () => client.close());
     id = await logIn(server, client, request, stream, db);

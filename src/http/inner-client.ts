@@ -36,7 +36,10 @@ export class InnerClient {
     server: ServerContext,
     from: Stream,
     pushed: (message: readonly Reply[]) => void,
-    { spansShards = false }: { readonly spansShards?: boolean } = {},
+    {
+      spansShards = false,
+      isPolling = false,
+    }: { readonly spansShards?: boolean; readonly isPolling?: boolean } = {},
   ) {
     this.#pushed = pushed;
     const receiver = {
@@ -47,6 +50,7 @@ export class InnerClient {
     this.#stream = new InnerStream(server, from, receiver, {
       ignoresRedirects: spansShards,
       addressesOneMember: true,
+      isPolling,
     });
   }
 

@@ -9,7 +9,7 @@ export interface Receiver extends Pick<Stream, "write" | "unsentBytes"> {
   closed(isAborted: boolean): void;
 }
 
-export type InnerOptions = Pick<Stream, "ignoresRedirects" | "addressesOneMember">;
+export type InnerOptions = Pick<Stream, "ignoresRedirects" | "addressesOneMember" | "isPolling">;
 
 /**
  * A client connection without a socket. The node treats it like any other: ACL permissions and all limits apply, and
@@ -21,6 +21,7 @@ export class InnerStream implements Stream {
   readonly certifiedName: string | undefined;
   readonly ignoresRedirects: boolean;
   readonly addressesOneMember: boolean;
+  readonly isPolling: boolean;
   readonly #server: ServerContext;
   readonly #receiver: Receiver;
   readonly #handler: StreamHandler & ClientContext;
@@ -38,6 +39,7 @@ export class InnerStream implements Stream {
     this.certifiedName = from.certifiedName;
     this.ignoresRedirects = options.ignoresRedirects === true;
     this.addressesOneMember = options.addressesOneMember === true;
+    this.isPolling = options.isPolling === true;
     this.#handler = server.accept(this);
   }
 

@@ -39,6 +39,7 @@ export class ClientState {
   readonly hasClusterSemantics: boolean;
   readonly ignoresRedirects: boolean;
   readonly addressesOneMember: boolean;
+  readonly isPolling: boolean;
   readonly remoteAddress: string;
   readonly localAddress: string;
   /** The path of the Unix domain socket through which the client is connected, if any. */
@@ -106,6 +107,7 @@ export class ClientState {
     this.port = port;
     this.ignoresRedirects = stream.ignoresRedirects === true;
     this.addressesOneMember = stream.addressesOneMember === true;
+    this.isPolling = stream.isPolling === true;
     this.hasClusterSemantics =
       port.isForClusterClients === true || (redirects && !port.neverRedirects && !stream.ignoresRedirects);
     this.remoteAddress = stream.remoteAddress;

@@ -54,8 +54,8 @@ export class CommandLog {
     return this.#entries.size;
   }
 
-  add(value: number, { flags }: Command, args: Arguments, client: ClientState): void {
-    if (flags.includes("skip_slowlog")) return;
+  add(value: number, { flags, isLogged }: Command, args: Arguments, client: ClientState): void {
+    if (flags.includes("skip_slowlog") || (client.isPolling && !isLogged)) return;
     const { count, sum, max } = this.totals;
     this.totals = { count: count + 1, sum: sum + value, max: Math.max(max, value) };
     const { remoteAddress, name: clientName } = client;
