@@ -7,7 +7,7 @@ import { Dialog } from "../parts/dialog.tsx";
 import { clock, count, number } from "../parts/format.ts";
 import { useSignal } from "../parts/signal.ts";
 import { Deletion, DeletionPreview, deletionForm, type KeyFilter } from "./deletion.ts";
-import { JobStatus } from "./job-status.tsx";
+import { Doubts, JobStatus } from "./job-status.tsx";
 import { KeyTable } from "./key-table.tsx";
 
 const pageRows = 50;
@@ -122,11 +122,10 @@ function Matches({ preview }: { readonly preview: DeletionPreview }) {
 }
 
 function Outcome({ deletion }: { readonly deletion: Deletion }) {
-  const { status, deleted, missing, denied, unconfirmed, remaining, preview } = deletion;
+  const { status, done, missing, denied, remaining, preview } = deletion;
   const hasEnded = status !== "running";
   const warnings = [
     denied > 0 && `Skipped ${count(denied, "key")} that this user may not delete.`,
-    hasEnded && unconfirmed > 0 && `${count(unconfirmed, "key")} may or may not have been deleted.`,
     hasEnded && remaining > 0 && `Stopped with ${count(remaining, "key")} remaining.`,
     preview.isPartial && "The preview was incomplete.",
     (status === "failed" || preview.isPartial) && "Preview again to see which keys still match.",
@@ -135,10 +134,11 @@ function Outcome({ deletion }: { readonly deletion: Deletion }) {
     <>
       <JobStatus job={deletion}>
         <strong>
-          Deleted {number(deleted)} of {count(preview.keys.size, "key")}
+          Deleted {number(done)} of {count(preview.keys.size, "key")}
         </strong>{" "}
         {missing > 0 && `${count(missing, "key")} no longer existed`}
       </JobStatus>
+      <Doubts job={deletion} noun="key" participle="deleted" />
       {warnings.length > 0 && <p class="notice">{warnings.join(" ")}</p>}
     </>
   );

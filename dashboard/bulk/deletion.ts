@@ -1,12 +1,12 @@
 import type { Value } from "../../src/http/api.ts";
-import { callAll, Failure, isError, isForbidden } from "../cluster/ask.ts";
-import { cluster } from "../cluster/cluster.ts";
+import type { Argument } from "../cluster/ask.ts";
 import { login } from "../cluster/login.ts";
 import { globOf } from "../keys/pattern.ts";
 import { batchesOf } from "../keys/scan.ts";
 import { type Bytes, wire } from "../parts/bytes.ts";
 import { Signal } from "../parts/signal.ts";
 import { isKeyDenied, Job } from "./job.ts";
+import { type Group, Removal } from "./removal.ts";
 
 /** The bounds of the names that a preview holds in the browser's memory. */
 const previewKeysMax = 1_000_000;
@@ -29,6 +29,7 @@ export class DeletionPreview extends Job {
   readonly keys = new Set<Bytes>();
   /** Whether more keys match than a preview can hold. */
   isFull = false;
+  #bytes = 0;
 
   constructor(filter: KeyFilter) {
     super(filter.db);
@@ -40,12 +41,12 @@ export class DeletionPreview extends Job {
   }
 
   protected async *steps(): AsyncGenerator<void, void> {
-    let bytes = 0;
     for await (const keys of this.scan(globOf(this.filter.pattern), this.filter.type)) {
       yield;
       for (const key of keys) {
-        bytes += key.length;
-        this.isFull = this.keys.size === previewKeysMax || bytes > previewBytesMax;
+        if (this.keys.has(key)) continue;
+        this.#bytes += key.length;
+        this.isFull = this.keys.size === previewKeysMax || this.#bytes > previewBytesMax;
         if (this.isFull) return;
         this.keys.add(key);
       }
@@ -53,62 +54,48 @@ export class DeletionPreview extends Job {
   }
 }
 
-/** Deletes the keys of a preview, and no others. Each key is in exactly one of the five counts. */
-export class Deletion extends Job {
+/** Deletes the keys of a preview, and no others. */
+export class Deletion extends Removal {
   /** When a deletion last sent or completed a request, in Unix ms, by database. */
   static readonly lastActiveMs = new Map<number, number>();
   readonly preview: DeletionPreview;
-  deleted = 0;
-  /** Keys that no longer existed. */
-  missing = 0;
   /** Keys that the user may not delete. */
   denied = 0;
-  /** Keys whose DEL has failed or has not been answered. It may have been applied, in some shards or in all. */
-  unconfirmed = 0;
-  /** Keys for which no DEL has been executed. */
-  remaining: number;
+  readonly #batches: Iterator<Group, void>;
 
   constructor(preview: DeletionPreview) {
     super(preview.db);
     this.preview = preview;
-    this.remaining = preview.keys.size;
+    this.#batches = batchesOf(preview.keys);
   }
 
-  protected async *steps(): AsyncGenerator<void, void> {
-    for (const batch of batchesOf(this.preview.keys)) {
-      yield;
-      const before = this.remaining;
-      await this.#delete([batch]);
-      if (this.remaining === before) {
-        // One denied key rejects the whole command, so delete each key separately.
-        yield;
-        await this.#delete(batch.map((key) => [key]));
-      }
-      this.progress = 1 - this.remaining / this.preview.keys.size;
-    }
+  /** Keys for which no DEL has been executed. */
+  get remaining(): number {
+    return this.preview.keys.size - this.done - this.missing - this.presumed - this.denied - this.unconfirmed;
   }
 
-  /** Sends one DEL for each group of keys. */
-  async #delete(groups: readonly (readonly Bytes[])[]): Promise<void> {
-    const commands = groups.map((keys) => ["DEL", ...keys.map(wire)]);
-    this.unconfirmed = groups.flat().length;
-    this.remaining -= this.unconfirmed;
+  protected async nextGroups(): Promise<readonly Group[] | undefined> {
+    this.progress = 1 - this.remaining / this.preview.keys.size;
+    const { done, value } = this.#batches.next();
+    return done ? undefined : [value];
+  }
+
+  protected commandOf(keys: Group): Argument[] {
+    return ["DEL", ...keys.map(wire)];
+  }
+
+  protected onRefusal(keys: Group, reply: Value): readonly Group[] | undefined {
+    if (!isKeyDenied(reply)) return undefined;
+    // One denied key rejects the whole command, so delete each key separately.
+    if (keys.length > 1) return keys.map((key) => [key]);
+    this.denied++;
+    return [];
+  }
+
+  protected override send(): Promise<void> {
     const recordActivity = () => Deletion.lastActiveMs.set(this.db, Date.now());
     recordActivity();
-    const replies = await callAll(cluster.base, this.db, commands).finally(recordActivity);
-    for (const [i, reply] of replies.entries()) this.#count(reply, groups[i]!.length);
-    const failed = replies.filter(isError).find((reply) => !isKeyDenied(reply));
-    if (failed !== undefined) throw new Failure(failed.error);
-  }
-
-  #count(reply: Value, keys: number): void {
-    if (isError(reply) && !isForbidden(reply)) return;
-    this.unconfirmed -= keys;
-    if (typeof reply === "number") {
-      this.deleted += reply;
-      this.missing += keys - reply;
-    } else if (keys === 1 && isKeyDenied(reply)) this.denied++;
-    else this.remaining += keys;
+    return super.send().finally(recordActivity);
   }
 }
 
@@ -136,7 +123,7 @@ class DeletionForm extends Signal {
     this.job?.stop();
     this.job = job;
     job?.listen(() => this.changed());
-    void job?.run();
+    job?.run();
     this.changed();
   }
 }

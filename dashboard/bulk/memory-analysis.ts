@@ -1,4 +1,4 @@
-import { callAll, Failure, isError } from "../cluster/ask.ts";
+import { callAll, failureOf, isError } from "../cluster/ask.ts";
 import { cluster } from "../cluster/cluster.ts";
 import { literal, nextPrefix } from "../keys/pattern.ts";
 import { type Bytes, wire } from "../parts/bytes.ts";
@@ -42,6 +42,7 @@ export class MemoryAnalysis extends Job {
 
   protected async *steps(): AsyncGenerator<void, void> {
     let stopAt = keysPerRun;
+    this.#reset();
     for await (const keys of this.scan(`${literal(this.prefix)}*`)) {
       if (this.total.keys + this.denied >= stopAt) {
         stopAt += keysPerRun;
@@ -53,12 +54,20 @@ export class MemoryAnalysis extends Job {
     this.#keepPrefixes(rankedMax);
   }
 
+  /** Discards the figures of an interrupted scan. */
+  #reset(): void {
+    this.total.keys = this.total.bytes = this.denied = 0;
+    this.largestKeys = [];
+    this.hasDroppedPrefixes = false;
+    this.#keepPrefixes(0);
+  }
+
   async #measure(keys: readonly Bytes[]): Promise<void> {
     const commands = keys.map((key) => ["MEMORY", "USAGE", wire(key)]);
     const measured: Usage[] = [];
     for (const [i, reply] of (await callAll(cluster.base, this.db, commands)).entries()) {
       if (isKeyDenied(reply)) this.denied++;
-      else if (isError(reply)) throw new Failure(reply.error);
+      else if (isError(reply)) throw failureOf(reply);
       else if (reply !== null) measured.push({ name: keys[i]!, keys: 1, bytes: Number(reply) });
     }
     for (const { name, bytes } of measured)

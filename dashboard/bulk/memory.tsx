@@ -24,8 +24,10 @@ export function MemoryPage() {
   const analyze = (name: Bytes): void => {
     for (const one of analyses) one.stop();
     const next = new MemoryAnalysis(db, name);
-    void next.run();
-    setAnalyses([...analyses, next].slice(-retainedAnalyses));
+    next.run();
+    // The earlier figures of this prefix, and of those below it, would contradict the new ones.
+    const others = analyses.filter((one) => one.db !== db || !one.prefix.startsWith(name));
+    setAnalyses([...others, next].slice(-retainedAnalyses));
   };
   const analysis = useSignal(find(prefix));
   return (

@@ -1,10 +1,10 @@
 import { letterIdsSource } from "../../src/client/jobs/listing-scripts.ts";
 import { retrySource } from "../../src/client/jobs/queue-scripts.ts";
-import { Job } from "../bulk/job.ts";
-import { type Argument, call, callAll, failureOf, isError } from "../cluster/ask.ts";
+import type { Value } from "../../src/http/api.ts";
+import { type Group, Removal } from "../bulk/removal.ts";
+import { type Argument, call, isError } from "../cluster/ask.ts";
 import { cluster } from "../cluster/cluster.ts";
 import { login } from "../cluster/login.ts";
-import { batchesOf } from "../keys/scan.ts";
 import { type Bytes, wire } from "../parts/bytes.ts";
 import { Signal } from "../parts/signal.ts";
 import { items, shown } from "../parts/text.ts";
@@ -21,13 +21,17 @@ interface Letters {
   readonly lastId: string;
 }
 
+const lettersPerRequest = 50;
+
 /** Retries or deletes dead letters, oldest first. */
-export class LetterSweep extends Job {
+export class LetterSweep extends Removal {
   readonly action: LetterAction;
-  done = 0;
   /** The number of dead letters that cannot be retried, by reason. They remain. */
   readonly refused = new Map<string, number>();
   readonly letters: Letters;
+  /** The IDs that have been read but not sent, and the ID after which to read more, which is "" at the end. */
+  #ids: string[] = [];
+  #after = "0-0";
 
   constructor(action: LetterAction, letters: Letters) {
     super(letters.db);
@@ -35,31 +39,35 @@ export class LetterSweep extends Job {
     this.letters = letters;
   }
 
-  protected async *steps(): AsyncGenerator<void, void> {
-    const { db, queue, group, lastId } = this.letters;
-    const dead = sibling(queue, "dead");
-    const command = (id: string): Argument[] =>
-      this.action === "Retry"
-        ? ["EVAL", retrySource, 2, wire(queue), dead, id, "REASON"]
-        : ["XDEL", dead, id];
-    const filter = group === undefined ? [] : [wire(group)];
-    for (let after = "0-0"; after !== ""; yield) {
-      const [next, ids] = items(
-        await call(cluster.base, db, "EVAL_RO", letterIdsSource, 1, dead, after, lastId, ...filter),
-      );
-      const [first, ...others] = items(ids).map(shown);
-      // The first letter is sent alone, so that a missing permission fails one retry halfway and not a whole batch.
-      for (const batch of first === undefined ? [] : [[first], ...batchesOf(others, 50)]) {
-        yield;
-        const replies = await callAll(cluster.base, db, batch.map(command));
-        this.done += replies.filter((reply) => reply === 1).length;
-        for (const reason of replies.filter((reply) => typeof reply !== "number")) {
-          if (isError(reason)) throw failureOf(reason);
-          this.refused.set(shown(reason), 1 + (this.refused.get(shown(reason)) ?? 0));
-        }
-      }
-      after = shown(next);
+  protected async nextGroups(): Promise<readonly Group[] | undefined> {
+    if (this.#ids.length === 0) {
+      if (this.#after === "") return undefined;
+      const { db, queue, group, lastId } = this.letters;
+      const words = [
+        sibling(queue, "dead"),
+        this.#after,
+        lastId,
+        ...(group === undefined ? [] : [wire(group)]),
+      ];
+      const [next, ids] = items(await call(cluster.base, db, "EVAL_RO", letterIdsSource, 1, ...words));
+      this.#ids = items(ids).map(shown);
+      this.#after = shown(next);
     }
+    return this.#ids.splice(0, lettersPerRequest).map((id) => [id]);
+  }
+
+  protected commandOf(ids: Group): Argument[] {
+    const { queue } = this.letters;
+    const dead = sibling(queue, "dead");
+    return this.action === "Retry"
+      ? ["EVAL", retrySource, 2, wire(queue), dead, ...ids, "REASON"]
+      : ["XDEL", dead, ...ids];
+  }
+
+  protected onRefusal(_: Group, reply: Value): readonly Group[] | undefined {
+    if (isError(reply)) return undefined;
+    this.refused.set(shown(reply), 1 + (this.refused.get(shown(reply)) ?? 0));
+    return [];
   }
 }
 
@@ -81,7 +89,7 @@ class Sweeps extends Signal {
     this.latest?.stop();
     this.latest = sweep;
     sweep?.listen(() => this.changed());
-    void sweep?.run();
+    sweep?.run();
     this.changed();
   }
 }

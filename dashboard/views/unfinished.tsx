@@ -39,7 +39,7 @@ export function UnfinishedWork({ isHidden }: { readonly isHidden: boolean }) {
       {job instanceof Deletion && (job.status !== "complete" || job.denied > 0) && hash !== "#delete" && (
         <p class="notice">
           <a href="#delete">Deletion by pattern</a> is {isDeleting ? "running" : "incomplete"}:{" "}
-          {number(job.deleted)} of {count(job.preview.keys.size, "key")} deleted.
+          {number(job.done)} of {count(job.preview.keys.size, "key")} deleted.
         </p>
       )}
       {sweep && sweep.status !== "complete" && !showsSweep && (

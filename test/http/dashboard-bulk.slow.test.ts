@@ -147,16 +147,49 @@ test("a deletion that is stopped or interrupted accounts for every key", program
   await preview("user:*", "2,500 keys");
   const first = await hold("DEL", () => ui.confirm("Delete"));
   await ui.button("Stop").click();
+  await see("1,000 keys may or may not have been deleted.");
   await first.continue();
+  await see("Deleted 1,000 of 2,500 keys");
   await see("Stopped with 1,500 keys remaining.");
   assert.equal(await ui.client.call("DBSIZE"), 1_500);
-  const second = await hold("DEL", () => ui.button("Continue").click());
   await ui.openView("Clients");
-  await second.abort();
   await see("is incomplete: 1,000 of 2,500 keys deleted");
   await ui.page.goBack();
-  await see("1,000 keys may or may not have been deleted. Stopped with 500 keys remaining.");
+
+  const second = await hold("DEL", () => ui.button("Continue").click());
+  await second.fetch();
+  const repeated = await hold("DEL", () => second.abort());
+  await see("Waiting for the cluster, and retrying automatically");
+  await repeated.continue();
+  await see("Deleted 1,500 of 2,500 keys");
+  await see("Also gone: 1,000 keys, probably deleted by a request whose reply was lost.");
+  assert.equal(await ui.client.call("DBSIZE"), 0);
 });
+
+test(
+  "an interrupted analysis counts each key once, and a new one replaces those below it",
+  program,
+  async () => {
+    await fill(2_500, (i) => `user:${i}`);
+    await ui.visit("#memory");
+    const first = await hold("MEMORY", () => ui.button("Analyze").click());
+    const second = await hold("MEMORY", () => first.continue());
+    await second.abort();
+    await see("in 2,500 keys Complete scan");
+    const openPrefix = async (keys: string): Promise<void> => {
+      await firstRowOf("Largest prefixes").getByRole("link").click();
+      await ui.row("Keys at this level").getByText(keys).waitFor();
+      await see(`in ${keys} keys Complete scan`);
+    };
+    await openPrefix("2,500");
+    await ui.page.goBack();
+    await firstRowOf("Largest prefixes").getByRole("link").waitFor();
+    await fill(2_600, (i) => `user:${i}`);
+    await ui.button("Analyze").click();
+    await see("in 2,600 keys Complete scan");
+    await openPrefix("2,600");
+  },
+);
 
 test("a restricted user is told what was left out, and a logout stops a deletion", program, async () => {
   const { client, page } = ui;
