@@ -101,11 +101,30 @@ export function ConsolePage() {
           act={() => session.submit(unconfirmed)}
         >
           <pre>{unconfirmed.filter((line) => needsConfirmation.test(line)).join("\n")}</pre>
-          <p>FLUSHDB and FLUSHALL permanently delete keys from all members. SHUTDOWN stops this member.</p>
+          {warningsOf(unconfirmed).map((warning) => (
+            <p key={warning}>{warning}</p>
+          ))}
         </Dialog>
       )}
     </section>
   );
+}
+
+/** Says what the lines that need a confirmation do. */
+function warningsOf(lines: readonly string[]): string[] {
+  const { state, member, isWaiting } = session;
+  const warnings = new Set<string>();
+  let database = `database ${state.db}`;
+  if (isWaiting || state.mode === "transaction") database += " (unless a queued SELECT changes it)";
+  for (const line of lines) {
+    const selected = /^\W*select\W+(\d+)/i.exec(line)?.[1];
+    if (selected !== undefined) database = `database ${selected} (or of the current one, if SELECT fails)`;
+    const name = needsConfirmation.exec(line)?.[1]?.toUpperCase();
+    const scope = name === "FLUSHDB" ? database : "all databases";
+    if (name === "SHUTDOWN") warnings.add(`SHUTDOWN stops ${member || "this member"}.`);
+    else if (name) warnings.add(`${name} permanently deletes the keys of ${scope} from all members.`);
+  }
+  return [...warnings];
 }
 
 function CommandLine({ submit }: { readonly submit: (lines: readonly string[]) => void }) {

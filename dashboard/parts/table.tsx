@@ -1,4 +1,5 @@
 import type { ComponentChildren } from "preact";
+import { Pager } from "./controls.tsx";
 
 export interface Column<Row> {
   readonly name: string;
@@ -13,6 +14,8 @@ export interface Column<Row> {
   readonly isTitle?: boolean;
 }
 
+export type Paging<Cursor> = Parameters<typeof Pager<Cursor>>[0];
+
 interface TableProps<Row> {
   /** Undefined while the rows are loading. */
   readonly rows: readonly Row[] | undefined;
@@ -25,7 +28,21 @@ interface TableProps<Row> {
   readonly error?: unknown;
 }
 
-export function Table<Row>({ rows, keyOf, columns, actions, empty, error }: TableProps<Row>) {
+export function Table<Row, Cursor>({
+  paging,
+  ...props
+}: TableProps<Row> & { readonly paging?: Paging<Cursor> }) {
+  // An empty last page says nothing about the pages before it.
+  const isPastEnd = paging !== undefined && paging.cursors.length > 0 && paging.next === undefined;
+  return (
+    <>
+      <Rows {...props} empty={isPastEnd ? "The list ends before this page. Select Previous." : props.empty} />
+      {paging && <Pager {...paging} />}
+    </>
+  );
+}
+
+function Rows<Row>({ rows, keyOf, columns, actions, empty, error }: TableProps<Row>) {
   if (rows === undefined || rows.length === 0)
     return error === undefined ? <p class="empty">{rows ? empty : "Waiting for the cluster…"}</p> : null;
   const classOf = ({ width, isNumber, isTitle }: Column<Row>): string =>

@@ -1,8 +1,8 @@
 import { useEffect, useState } from "preact/hooks";
-import { JobStatus } from "../bulk/job-status.tsx";
+import { Doubts, JobStatus } from "../bulk/job-status.tsx";
 import { StreamId } from "../keys/elements.tsx";
 import { type Bytes, label, preview, shortLabel } from "../parts/bytes.ts";
-import { Action, Pager } from "../parts/controls.tsx";
+import { Action } from "../parts/controls.tsx";
 import { Dialog } from "../parts/dialog.tsx";
 import { Failed } from "../parts/failed.tsx";
 import { count } from "../parts/format.ts";
@@ -87,6 +87,7 @@ export function DeadLetters({ db, queue, group, groups, changed }: DeadLettersPr
             : "There are no dead letters.",
         }}
         keyOf={({ id }) => id}
+        paging={{ cursors, next: data?.next, move: setCursors }}
         columns={[
           { name: "Dead letter", isTitle: true, cell: ({ id }) => <StreamId id={id} /> },
           { name: "Group", width: 12, cell: ({ fields }) => shortLabel(fields.group ?? "") },
@@ -100,7 +101,6 @@ export function DeadLetters({ db, queue, group, groups, changed }: DeadLettersPr
           </>
         )}
       />
-      <Pager cursors={cursors} next={data?.next} move={setCursors} />
       {sweepRequest && (
         <Dialog
           {...{ action: `${sweepRequest[0]} all`, isDangerous: sweepRequest[0] === "Delete" }}
@@ -166,6 +166,7 @@ function SweepStatus({ sweep, settled }: { readonly sweep: LetterSweep; readonly
         {action === "Retry" ? "Retried" : "Deleted"} {count(done, "dead letter")} of {scopeOf(letters.group)}
         {status === "complete" ? "." : status === "running" ? " so far." : ", and then stopped."}
       </JobStatus>
+      <Doubts job={sweep} noun="dead letter" participle={action === "Retry" ? "retried" : "deleted"} />
       {[...refused].map(([reason, total]) => (
         <p key={reason} class="notice">
           {count(total, "dead letter")} could not be retried: {reason}

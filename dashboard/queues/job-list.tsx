@@ -1,8 +1,8 @@
 import { useState } from "preact/hooks";
+import { parseConsumerName } from "../../src/client/jobs/consumer-name.ts";
 import type { JobState } from "../../src/client/jobs/queue-scripts.ts";
 import { StreamId } from "../keys/elements.tsx";
 import { preview, shortLabel } from "../parts/bytes.ts";
-import { Pager } from "../parts/controls.tsx";
 import { Failed } from "../parts/failed.tsx";
 import { duration, number } from "../parts/format.ts";
 import { useLoad } from "../parts/load.ts";
@@ -29,7 +29,7 @@ const views: Readonly<
   running: {
     title: "Running jobs",
     columns: [
-      { name: "Worker", width: 30, cell: ({ owner }) => shortLabel(owner) },
+      { name: "Worker", width: 30, cell: (job) => <WorkerName {...job} /> },
       timeColumn("Since last renewal"),
       attemptsColumn("Attempt"),
     ],
@@ -57,13 +57,24 @@ export function JobList(selection: JobSelection) {
             ? `There are no ${state} jobs.`
             : "None has been found yet. Select Next to continue."
         }
+        paging={{ cursors, next: data?.next, move: setCursors }}
         columns={[
           { name: "Job", isTitle: true, cell: ({ id }) => <StreamId id={id} /> },
           ...views[state].columns,
           { name: "Payload", width: 45, cell: ({ payload }) => preview(payload) },
         ]}
       />
-      <Pager cursors={cursors} next={data?.next} move={setCursors} />
     </section>
+  );
+}
+
+function WorkerName({ owner }: JobRow) {
+  const worker = parseConsumerName(owner);
+  if (worker === undefined) return <>{shortLabel(owner)}</>;
+  return (
+    <>
+      {shortLabel(worker.client)} on {shortLabel(worker.host)}
+      <small>{worker.id}</small>
+    </>
   );
 }

@@ -1,11 +1,12 @@
 import { useState } from "preact/hooks";
 import type { JobState } from "../../src/client/jobs/queue-scripts.ts";
 import { type Bytes, encode, keyLabel, shortLabel } from "../parts/bytes.ts";
-import { Pager, Search } from "../parts/controls.tsx";
+import { Search } from "../parts/controls.tsx";
 import { DatabaseSelect } from "../parts/database-select.tsx";
 import { Failed } from "../parts/failed.tsx";
 import { count, duration, number } from "../parts/format.ts";
 import { useLoad } from "../parts/load.ts";
+import { usePage } from "../parts/paging.ts";
 import { useRetained } from "../parts/retained.ts";
 import { jobsUrl, keyUrl, parseQueueUrl, queueUrl, useHash } from "../parts/route.ts";
 import { type Column, Table } from "../parts/table.tsx";
@@ -40,23 +41,17 @@ export function QueueNotice({ db, name }: { readonly db: number; readonly name: 
 function Queues({ db }: { readonly db: number }) {
   const [filter, setFilter] = useRetained("queue filter", "");
   const [keysMax, setKeysMax] = useState(firstKeysMax);
-  const [offsets, setOffsets] = useState<readonly number[]>([]);
   const found = useLoad((isWanted) => findQueues(db, keysMax, isWanted), [keysMax]);
   const matches = found.data?.names.filter((name) => name.includes(encode(filter)));
-  const offset = offsets.at(-1) ?? 0;
-  const next = offset + queuesPerPage;
+  const { rows: names, paging } = usePage(matches, queuesPerPage);
   const { data: rows, error } = useLoad(
-    async () =>
-      matches &&
-      (
-        await Promise.all(matches.slice(offset, next).map((name) => readGroups(db, name, listCallsMax)))
-      ).flat(),
-    [found.data, filter, offset],
+    async () => names && (await Promise.all(names.map((name) => readGroups(db, name, listCallsMax)))).flat(),
+    [found.data, filter, paging.cursors.length],
     pollIntervalMs,
   );
   const search = (typed: string): void => {
     setFilter(typed);
-    setOffsets([]);
+    paging.move([]);
   };
   return (
     <section class="panel">
@@ -75,7 +70,7 @@ function Queues({ db }: { readonly db: number }) {
       </div>
       <Failed error={found.error ?? error} />
       <Table
-        {...{ rows, error: found.error ?? error, keyOf }}
+        {...{ rows, paging, error: found.error ?? error, keyOf }}
         empty={
           filter === "" ? "No queue was found. KvClient creates one with jobs(key).add." : "No queue matches."
         }
@@ -88,7 +83,6 @@ function Queues({ db }: { readonly db: number }) {
           ...countColumns(db),
         ]}
       />
-      <Pager cursors={offsets} next={next < (matches?.length ?? 0) ? next : undefined} move={setOffsets} />
       {found.data?.isComplete === false && (
         <p class="notice">
           Not all keys have been examined.{" "}

@@ -2,11 +2,12 @@ import { useState } from "preact/hooks";
 import { call, Failure } from "../cluster/ask.ts";
 import { cluster } from "../cluster/cluster.ts";
 import { fromEachMember } from "../cluster/each-member.ts";
-import { Action, Pager, Search } from "../parts/controls.tsx";
+import { Action, Search } from "../parts/controls.tsx";
 import { Dialog } from "../parts/dialog.tsx";
 import { Failed } from "../parts/failed.tsx";
 import { bytes, count, duration } from "../parts/format.ts";
 import { useLoad } from "../parts/load.ts";
+import { usePage } from "../parts/paging.ts";
 import { useRetained } from "../parts/retained.ts";
 import { useSignal } from "../parts/signal.ts";
 import { Table } from "../parts/table.tsx";
@@ -38,7 +39,6 @@ export function ClientsPage() {
   const memberCount = useSignal(cluster).reachable.length;
   const { data, error, reload } = useLoad(() => fromEachMember(readClients), [memberCount], pollIntervalMs);
   const [filter, setFilter] = useRetained("client filter", "");
-  const [offsets, setOffsets] = useState<readonly number[]>([]);
   const [doomed, setDoomed] = useState<Client>();
   const matching = data?.filter(({ member, address, name, user, library, state, command }) =>
     [member, address, name, user, library, state, command]
@@ -46,11 +46,10 @@ export function ClientsPage() {
       .toLowerCase()
       .includes(filter.toLowerCase()),
   );
-  const start = offsets.at(-1) ?? 0;
-  const end = start + pageRows;
+  const { rows, paging } = usePage(matching, pageRows);
   const search = (text: string): void => {
     setFilter(text);
-    setOffsets([]);
+    paging.move([]);
   };
   return (
     <section class="panel">
@@ -65,7 +64,7 @@ export function ClientsPage() {
       <Failed error={error} />
       <Unreachable />
       <Table
-        {...{ rows: matching?.slice(start, end), error }}
+        {...{ rows, paging, error }}
         keyOf={({ member, id }) => `${member} ${id}`}
         empty={filter === "" ? "No client is connected." : "No client matches the filter."}
         columns={[
@@ -81,7 +80,6 @@ export function ClientsPage() {
         ]}
         actions={(client) => <Action act={() => setDoomed(client)}>Disconnect</Action>}
       />
-      <Pager cursors={offsets} next={end < (matching?.length ?? 0) ? end : undefined} move={setOffsets} />
       {doomed && (
         <Dialog
           {...{

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { hostname } from "node:os";
 import { test } from "node:test";
 import { KvClient } from "../../src/client/index.ts";
 import { siblingSuffixOf } from "../../src/protocol/sibling-suffix.ts";
@@ -107,6 +108,26 @@ test("each count links to its jobs, and a running job shows its worker and attem
   await shows(waiting.slice(23));
 });
 
+test("a running job shows the name and host of its client", program, async () => {
+  await using client = new KvClient(`127.0.0.1:${ui.node.port}`, { name: "mailer" });
+  const release = Promise.withResolvers<void>();
+  await using _worker = startWorker(client, "mail", () => release.promise);
+  using _release = { [Symbol.dispose]: release.resolve };
+  await client.jobs("mail").add("welcome");
+  await ui.visit("#queues/0/mail");
+  await ui.page.locator(".jobs.running").click();
+  await ui.row("welcome").getByText(`mailer on ${hostname()}`).waitFor();
+});
+
+test("an empty later page does not deny the dead letters before it", program, async () => {
+  const dead = `q${siblingSuffixOf("q", "dead")}`;
+  await ui.client.pipeline(Array.from({ length: 21 }, (_, i) => ["XADD", dead, `${i + 1}-0`, "group", "g"]));
+  await ui.visit("#queues/0/q");
+  await ui.button("Next").click();
+  await ui.client.call("XDEL", dead, "1-0");
+  await ui.page.getByText("The list ends before this page.").waitFor();
+});
+
 test(
   "one confirmation retries 1,000 dead letters, and another deletes those of one group",
   program,
@@ -127,13 +148,13 @@ test(
       await client.call("XADD", dead, "*", "job", "1-1", "group", group, "payload", "1");
 
     await ui.visit("#queues/0/bulk");
-    await ui.logInAs("operator", "~* +@read +@scripting +time +@write -xclaim");
+    await ui.logInAs("operator", "~* +@read +@scripting +time +@write -xdel");
     await ui.button("Retry all").click();
     await ui.confirm("Retry all");
-    await page
-      .getByText(/^NOPERM User operator has no permissions to run the 'xclaim' command\s*$/)
-      .waitFor();
-    await client.call("ACL", "SETUSER", "operator", "+xclaim");
+    await page.getByText(/^NOPERM User operator has no permissions to run the 'xdel' command\s*$/).waitFor();
+    assert.deepEqual(await jobs.counts("g"), { waiting: 0, delayed: 0, running: 0, dead: 1_000 });
+    assert.equal(await page.getByText("may or may not").count(), 0);
+    await client.call("ACL", "SETUSER", "operator", "+xdel");
     await ui.button("Retry all").click();
     await page.getByText("all pages (1,003 dead letters)").waitFor();
     await client.call("CLIENT", "PAUSE", 60_000, "WRITE");

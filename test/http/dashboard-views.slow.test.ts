@@ -75,9 +75,16 @@ test("the console is one connection, with transactions, blocking commands and Pu
   await page.getByText("HGETALL key").waitFor();
   await page.keyboard.press("ArrowUp");
   assert.equal(await page.getByLabel("Command").inputValue(), "MONITOR");
-  await page.getByLabel("Command").fill("flushall");
-  await page.keyboard.press("Enter");
-  await ui.confirm("Cancel");
+  for (const [lines, scope] of Object.entries({
+    flushall: "all databases",
+    flushdb: "database 2",
+    "select 7\nflushdb": "database 7",
+  })) {
+    await page.getByLabel("Command").fill(lines);
+    await page.keyboard.press("Enter");
+    await page.getByRole("dialog").getByText(`deletes the keys of ${scope} `).waitFor();
+    await ui.confirm("Cancel");
+  }
   await enter("CLIENT INFO", " db=2 ");
   assert.equal(await client.call("EXISTS", "key"), 1);
 });
@@ -92,6 +99,83 @@ test("clients are listed, filtered and disconnected", program, async () => {
   await ui.button("Disconnect").click();
   await ui.confirm("Disconnect");
   assert.equal(await blocked, "disconnected");
+});
+
+test("a list of clients that shrinks shows its last page", program, async () => {
+  using _stays = await connectAs("stays");
+  {
+    using crowd = new DisposableStack();
+    for (let i = 0; i < 110; i++) crowd.use(await connectAs("leaves"));
+    await ui.visit("#clients");
+    await ui.button("Next").click();
+    await ui.page.getByText("Page 2").waitFor();
+  }
+  await ui.row("stays").waitFor();
+});
+
+test("slow commands are complete and sortable, and omit the dashboard's reads", program, async (t) => {
+  const { client, page } = ui;
+  t.after(() => client.call("CONFIG", "SET", "slowlog-log-slower-than", 10_000, "slowlog-max-len", 128));
+  await client.call("XGROUP", "CREATE", "queue", "workers", 0, "MKSTREAM");
+  await client.call("CONFIG", "SET", "slowlog-log-slower-than", 0);
+  await client.call("SLOWLOG", "RESET");
+  await client.call("EVAL", "for i = 1, 5e6 do end", 0);
+  await client.pipeline(Array.from({ length: 110 }, (_, i) => ["ECHO", i]));
+  await ui.visit("#queues");
+  await ui.row("workers").waitFor();
+  assert.equal(await client.call("SLOWLOG", "LEN"), 112);
+  await ui.openView("Console");
+  await enter("ECHO typed", "typed");
+  await ui.openView("Slow commands");
+  const first = page.locator("tbody tr").first();
+  await first.getByText("ECHO typed").waitFor();
+  await ui.button("Slowest").click();
+  await first.getByText("5e6").waitFor();
+
+  await client.call("CONFIG", "SET", "slowlog-max-len", 5_000);
+  await client.pipeline(Array(5_000).fill(["EXISTS", ...Array(30).fill("k".repeat(128))]));
+  await page.getByText("only its latest 500 entries are included").waitFor();
+  await client.call("SLOWLOG", "RESET");
+});
+
+test("changes show a gap, a time only if it is known, and follow the filter", program, async () => {
+  const { client, page } = ui;
+  const fill = (count: number, value: string) =>
+    client.pipeline(Array.from({ length: count }, (_, i) => ["SET", `old:${i}`, value]));
+  const flushAndSet = (key: string) => client.pipeline([["FLUSHDB"], ["SET", key, 1]]);
+  const timeOf = (key: string) => ui.row(key).locator("[data-name=Time]").innerText();
+  await fill(10_100, "x");
+  await ui.visit("#changes");
+  await page.getByText("Watching database 0.").waitFor();
+  await flushAndSet("after-gap");
+  await ui.row("after-gap").waitFor();
+  // This flush stays in the history, and is more than a response may buffer.
+  await fill(5_000, "x".repeat(3_000));
+  await ui.row("old:4999").waitFor();
+  await flushAndSet("after-flush");
+  await ui.row("after-flush").waitFor();
+  await page.getByText("Not shown: 9,803 earlier changes.").waitFor();
+  assert.equal(await ui.row("Changes are missing").count(), 1);
+
+  await ui.button("Pause").click();
+  await page.getByText("Paused.").waitFor();
+  await client.call("SET", "while-paused", 1);
+  await ui.button("Resume").click();
+  assert.match(await timeOf("while-paused"), /^before \d/);
+  await client.call("SET", "live", 1);
+  assert.match(await timeOf("live"), /^\d/);
+
+  for (const [prefix, key] of [
+    ["mine:", "mine:1"],
+    ["", "other"],
+  ] as const) {
+    await page.getByLabel("Key prefix").fill(prefix);
+    await page.getByText("No changes yet.").waitFor();
+    await page.getByText("Watching database 0.").waitFor();
+    await client.call("MSET", "unrelated", 1, key, 1);
+    await ui.row(key).waitFor();
+    assert.equal(await ui.row("unrelated").count(), prefix === "" ? 1 : 0);
+  }
 });
 
 test("locks and leases of Redis and etcd clients show their holders", program, async () => {
