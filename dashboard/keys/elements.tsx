@@ -2,7 +2,7 @@ import { useState } from "preact/hooks";
 import { call, isTooLarge } from "../cluster/ask.ts";
 import { cluster } from "../cluster/cluster.ts";
 import { type Bytes, preview } from "../parts/bytes.ts";
-import { Action, Pager, Search } from "../parts/controls.tsx";
+import { Action, Search } from "../parts/controls.tsx";
 import { Countdown, expiryOf, useExpiry } from "../parts/countdown.tsx";
 import { Failed } from "../parts/failed.tsx";
 import { number, timestamp } from "../parts/format.ts";
@@ -67,8 +67,8 @@ export function Elements({ db, name, version, edited, kind, open }: ElementsProp
             <Action act={() => open(row, true)}>Remove</Action>
           </>
         )}
+        paging={{ cursors, next: data?.next, move: (moved) => setPaging({ search, cursors: moved }) }}
       />
-      <Pager cursors={cursors} next={data?.next} move={(moved) => setPaging({ search, cursors: moved })} />
     </>
   );
 }

@@ -4,7 +4,7 @@ import type { Value } from "../../src/http/api.ts";
 import { call } from "../cluster/ask.ts";
 import { cluster } from "../cluster/cluster.ts";
 import { type Bytes, bytesOf, encode, keyLabel, wire } from "../parts/bytes.ts";
-import { Action, Pager } from "../parts/controls.tsx";
+import { Action } from "../parts/controls.tsx";
 import { Dialog } from "../parts/dialog.tsx";
 import { Failed } from "../parts/failed.tsx";
 import { count, duration, number } from "../parts/format.ts";
@@ -210,11 +210,11 @@ function Group({ db, name, version, group, ask }: GroupProps) {
           { name: "Idle", isNumber: true, cell: ({ idle }) => duration(Number(idle)) },
         ]}
         actions={(row) => <Action act={() => ask(remove(row))}>Remove</Action>}
-      />
-      <Pager
-        cursors={offsets}
-        next={end < (data?.consumers.length ?? 0) ? end : undefined}
-        move={setOffsets}
+        paging={{
+          cursors: offsets,
+          next: end < (data?.consumers.length ?? 0) ? end : undefined,
+          move: setOffsets,
+        }}
       />
       <h3>Pending entries of {keyLabel(group)}</h3>
       <Table
@@ -236,8 +236,8 @@ function Group({ db, name, version, group, ask }: GroupProps) {
             <Action act={() => ask(claim(shown(id), Number(idle)))}>Claim</Action>
           </>
         )}
+        paging={{ cursors, next: shown(data?.pending[pageRows]?.[0]) || undefined, move: setCursors }}
       />
-      <Pager cursors={cursors} next={shown(data?.pending[pageRows]?.[0]) || undefined} move={setCursors} />
     </>
   );
 }

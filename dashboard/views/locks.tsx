@@ -12,7 +12,7 @@ import {
   shownWaiters,
 } from "../cluster/leases.ts";
 import { label, preview, wire } from "../parts/bytes.ts";
-import { Action, Pager, Search } from "../parts/controls.tsx";
+import { Action, Search } from "../parts/controls.tsx";
 import { Dialog } from "../parts/dialog.tsx";
 import { Failed } from "../parts/failed.tsx";
 import { count, duration, number } from "../parts/format.ts";
@@ -82,8 +82,8 @@ function Locks({ memberCount }: { readonly memberCount: number }) {
           { name: "Expires in", isNumber: true, cell: ({ ttlMs }) => duration(ttlMs) },
         ]}
         actions={(lock) => <Action act={() => setDoomed(lock)}>Release</Action>}
+        paging={{ cursors: offsets, next: next < (data?.total ?? 0) ? next : undefined, move: setOffsets }}
       />
-      <Pager cursors={offsets} next={next < (data?.total ?? 0) ? next : undefined} move={setOffsets} />
       {data?.isComplete === false && (
         <p class="notice">
           Not all leased keys have been examined.{" "}
@@ -188,8 +188,8 @@ function Leases({ memberCount }: { readonly memberCount: number }) {
           { name: "Expires in", isNumber: true, cell: ({ ttlMs }) => duration(ttlMs) },
         ]}
         actions={(lease) => <Action act={() => setDoomed(lease)}>Revoke</Action>}
+        paging={{ cursors, next: data?.next, move: setCursors }}
       />
-      <Pager cursors={cursors} next={data?.next} move={setCursors} />
       {doomed && (
         <Dialog
           {...{ title: `Revoke lease ${doomed.id}?`, action: "Revoke", isDangerous: true }}
