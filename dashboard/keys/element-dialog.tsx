@@ -1,4 +1,5 @@
 import { useState } from "preact/hooks";
+import type { Value } from "../../src/http/api.ts";
 import { call } from "../cluster/ask.ts";
 import { cluster } from "../cluster/cluster.ts";
 import { editableBytesMax } from "../editor/editor.ts";
@@ -105,20 +106,23 @@ function useCurrent({ db, name, type, row }: ElementDialogProps) {
     const now = shown(await call(cluster.base, db, "TYPE", wire(name)));
     if (now !== type || row === undefined) return { type: now, row: undefined };
     const kind = kinds[type]!;
-    const cells = kind.cellsOf(await call(cluster.base, db, ...kind.readOne(name, row.id).map(wire)), row);
-    return { type, row: cells && { id: row.id, cells } };
+    const read = (words: readonly Bytes[]): Promise<Value> => call(cluster.base, db, ...words.map(wire));
+    const id = `${(kind.locate && (await read(kind.locate(name, row)))) ?? row.id}`;
+    const cells = kind.cellsOf(await read(kind.readOne(name, id)), row);
+    return { type, row: cells && { id, cells } };
   }, [conflicts]);
   return { found: data, error, conflicted: () => setConflicts((count) => count + 1) };
 }
 
-function changeText({ type }: Selection, found: Selection): string {
+function changeText({ type, row }: Selection, found: Selection): string {
   const [one] = kinds[type]!.unit;
   if (found.type === "none") return "The key no longer exists. It was deleted or has expired.";
   if (found.type !== type) return `The key has been replaced by one of type ${typeLabel(found.type)}.`;
   if (found.row === undefined) return `This ${one} no longer exists.`;
-  return type === "list"
-    ? `The element was changed, or the list has shifted. Index ${found.row.id} now holds:`
-    : `This ${one} is now:`;
+  if (type !== "list") return `Another client has changed this ${one} to:`;
+  return found.row.cells[0] === row?.cells[0]
+    ? `The list has shifted. The first such element now has index ${found.row.id}.`
+    : `This element was changed or removed. Index ${found.row.id} now holds:`;
 }
 
 /** The last cell is the one that can change: the others identify the element. */

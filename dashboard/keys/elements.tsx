@@ -22,7 +22,7 @@ export interface ContentProps {
   readonly edited: () => void;
 }
 
-interface ElementsProps extends ContentProps {
+interface ElementsProps extends Omit<ContentProps, "edited"> {
   readonly kind: Kind;
   /** Opens the dialog of an element, or of a new one. */
   readonly open: (row: Row | undefined, isRemoval: boolean) => void;
@@ -34,17 +34,17 @@ const callsMax = 1_000;
 const shownFieldsMax = 8;
 
 /** Shows the elements of a collection page by page, and lets the user add, edit and remove them. */
-export function Elements({ db, name, version, edited, kind, open }: ElementsProps) {
+export function Elements({ db, name, version, kind, open }: ElementsProps) {
   const [text, setText] = useRetained(`${kind.searchLabel} ${db} ${name}`, "");
   const search = useSettled(text);
   const [paging, setPaging] = useState({ search, cursors: [] as readonly string[] });
   const cursors = paging.search === search ? paging.cursors : [];
   const cursor = cursors.at(-1);
-  const { data, error } = useLoad(
+  const { data, error, reload } = useLoad(
     (isWanted) => readPage(db, name, kind, search, cursor, isWanted),
     [search, cursor, version],
   );
-  useExpiry(data?.rows.map(({ expiresAtMs }) => expiresAtMs) ?? [], edited);
+  useExpiry(data?.rows.map(({ expiresAtMs }) => expiresAtMs) ?? [], reload);
   const [one] = kind.unit;
   return (
     <>

@@ -49,6 +49,8 @@ export interface Kind {
   rowsOf(reply: Value, position: Position): Rows;
   /** Returns the command that reads the TTLs of elements, if they can have their own. */
   readTtls?(key: Bytes, rows: readonly Row[]): readonly Argument[];
+  /** Returns the command that finds the current ID of an element, if IDs can change. */
+  locate?(key: Bytes, row: Row): readonly Bytes[];
   /** Returns the command that reads one element again. */
   readOne(key: Bytes, id: Bytes): readonly Bytes[];
   /** Returns the cells of `row` according to the reply to `readOne`, or undefined if it no longer exists. */
@@ -97,6 +99,7 @@ export const kinds: Readonly<Record<string, Kind>> = {
       }));
       return { rows: rows.slice(0, position.count), next: rows[position.count]?.id };
     },
+    locate: (key, { cells }) => ["LPOS", key, ...cells],
     readOne: (key, id) => ["LINDEX", key, id],
     cellsOf: withLastCell,
     create: (key, cells) => ["RPUSH", key, ...cells],

@@ -30,7 +30,9 @@ interface ValueProps {
 export function WholeValue({ db, name, type, stored, draft, isLeaseKnown, saved, edited }: ValueProps) {
   /** The stored value that the user is asked to overwrite. */
   const [replaced, setReplaced] = useState<Bytes>();
-  const [hasConflict, setConflict] = useState(false);
+  /** The draft as it was when saving it met a conflict. */
+  const [refused, setRefused] = useState<Draft>();
+  const hasConflict = refused === draft;
   const [editorState] = useState<StateStore>(draft?.editorState ?? new Map());
   const isDocument = type === documentType;
   const base = draft?.base ?? stored;
@@ -62,7 +64,7 @@ export function WholeValue({ db, name, type, stored, draft, isLeaseKnown, saved,
       <form
         onSubmit={(event) => {
           event.preventDefault();
-          setConflict(false);
+          setRefused(undefined);
           setReplaced(stored);
         }}
       >
@@ -94,13 +96,7 @@ export function WholeValue({ db, name, type, stored, draft, isLeaseKnown, saved,
             <button type="submit" class="main" disabled={isTruncated}>
               Save
             </button>
-            <button
-              type="button"
-              onClick={() => {
-                drafts.discard(db, name);
-                setConflict(false);
-              }}
-            >
+            <button type="button" onClick={() => drafts.discard(db, name)}>
               Undo
             </button>
           </div>
@@ -121,7 +117,7 @@ export function WholeValue({ db, name, type, stored, draft, isLeaseKnown, saved,
             saved(isDocument ? bytesOf(reply) : value);
           }}
           conflicted={() => {
-            setConflict(true);
+            setRefused(draft);
             close();
           }}
         >

@@ -25,7 +25,7 @@ interface DialogProps<Result> {
   readonly children?: ComponentChildren;
 }
 
-/** A confirmation dialog. Escape and "Cancel" close it without performing the action. */
+/** A confirmation dialog. Escape and "Cancel" close it, except while it waits for the result of its action. */
 export function Dialog<Result>(props: DialogProps<Result>) {
   const { title, action, isDangerous, act, done, close, conflicted, isWide, children } = props;
   const element = useRef<HTMLDialogElement>(null);
@@ -57,7 +57,7 @@ export function Dialog<Result>(props: DialogProps<Result>) {
     try {
       const result = await (unconfirmed?.retry?.() ?? act(new FormData(event.target as HTMLFormElement)));
       done?.(result);
-      // The user may have closed this dialog and opened another one.
+      // Browsers close even a busy dialog on a second Escape, and another one may be open by now.
       if (element.current !== null) close();
     } catch (error) {
       isSubmitted.current = false;
@@ -68,7 +68,13 @@ export function Dialog<Result>(props: DialogProps<Result>) {
   }
 
   return (
-    <dialog ref={element} class={isWide ? "roomy" : undefined} onClose={close} aria-label={title}>
+    <dialog
+      ref={element}
+      class={isWide ? "roomy" : undefined}
+      onClose={close}
+      onCancel={(event) => isBusy && event.preventDefault()}
+      aria-label={title}
+    >
       <form
         onInput={() => setEdited(true)}
         onSubmit={(event) => void submit(event)}
@@ -86,8 +92,8 @@ export function Dialog<Result>(props: DialogProps<Result>) {
           </p>
         )}
         <div class="buttons">
-          <button type="button" onClick={close}>
-            {isBusy || unconfirmed ? "Close" : "Cancel"}
+          <button type="button" disabled={isBusy} onClick={close}>
+            {unconfirmed ? "Close" : "Cancel"}
           </button>
           <button
             type="submit"

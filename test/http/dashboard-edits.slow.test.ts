@@ -132,6 +132,15 @@ test(
     await ui.confirm("Add");
     assert.equal(await run("HGET hash visits"), "mine");
 
+    await run("RPUSH list first second third");
+    await ui.visit("#keys/0/list");
+    await ui.button("Edit", ui.row("second")).click();
+    await field("Element").fill("mine");
+    await run("LPOP list");
+    await expectText("Save", "now has index 0");
+    await ui.confirm("Overwrite");
+    assert.deepEqual(await run("LRANGE list 0 -1"), ["mine", "third"]);
+
     await run("SET text old");
     await ui.visit("#keys/0/text");
     await field("Value").fill("mine");
@@ -237,7 +246,7 @@ test("a TTL is entered with units, and counts down until the key has expired", p
   await page.getByText(/^Expires in \d+ min/).waitFor();
   await page.getByText(/^TTL \d+ min/).waitFor();
   await later(3_600_000);
-  await page.locator(".facts").getByText("Expired").waitFor();
+  for (const place of [".facts", "ul.keys"]) await page.locator(place).getByText("Expired").waitFor();
   await ui.button("Reload").click();
   await page.getByText(/^Expires in 1 h/).waitFor();
 
