@@ -35,7 +35,7 @@ interface KeyProps {
 export function KeyView({ db, name, version, changed }: KeyProps) {
   const { data: content, error, reload, update } = useLoad(() => readContent(db, name), [version]);
   useExpiry([content?.expiresAtMs], reload);
-  const lastExpiryMs = useRef<number>();
+  const lastExpiryMs = useRef<number | undefined>(undefined);
   // The dialogs of elements belong to this view, so that their input outlives the key.
   const [selection, select] = useState<Selection & { readonly isRemoval: boolean }>();
   const draft = useSignal(drafts).get(db, name);
