@@ -1,13 +1,19 @@
-/** The entry point `kvorum/keyv` of the package: a store for Keyv 5. */
+/** The entry point `kvorum/keyv` of the package: a store for Keyv 5 and 6. */
 
 import { EventEmitter } from "node:events";
 import { isUint8Array } from "node:util/types";
-import type { KeyvEntry, KeyvStoreAdapter, StoredData } from "keyv";
 import type { Keyspace } from "../client/api/keyspace.ts";
 import { deleteAll, deleteNamed, existenceOf, inBatches, setAll, valuesOf } from "./keys.ts";
 import { isKeyspace } from "./options.ts";
 import { ttlOptionOf } from "./ttl.ts";
 
+// The types of a store differ between the versions of Keyv, so none are imported from it.
+type StoredData<Value> = Value | undefined;
+interface KeyvEntry {
+  readonly key: string;
+  readonly value: unknown;
+  readonly ttl?: number;
+}
 type Entries<Value> = AsyncGenerator<[string, Awaited<Value> | undefined], void>;
 
 /**
@@ -16,15 +22,15 @@ type Entries<Value> = AsyncGenerator<[string, Awaited<Value> | undefined], void>
  *     const client = new KvClient(["127.0.0.1:6379"]);
  *     const cache = new Keyv({ store: new KvorumKeyv(client.prefix("cache:")), namespace: "users" });
  *
- * Methods reject with `KvClientError`; Keyv's `throwOnErrors` option decides whether the application sees
- * that. Keys with a TTL expire by the cluster's clock.
+ * Methods reject with `KvClientError`, and Keyv decides whether the application sees that. Keys with a TTL
+ * expire by the cluster's clock.
  *
- * Key "1" in the namespace "users" is stored as `users:1`, because Keyv adds the namespace. With
+ * Key "1" in the namespace "users" is stored as `users:1`, because Keyv 5 adds the namespace. With Keyv 6 or
  * `useKeyPrefix: false` the store adds it instead, and the key is `:users::1`. Keyv does not tell a store
  * which instance is calling. So if several namespaces share a store, `clear` and keys without a namespace
  * apply to the most recently created Keyv, with a warning, and `iterator` rejects for the others.
  */
-export class KvorumKeyv extends EventEmitter implements KeyvStoreAdapter {
+export class KvorumKeyv extends EventEmitter {
   /** Keyv enables iteration only for certain dialects. "redis" fits, because this store also uses SCAN. */
   readonly opts: Record<string, unknown> = { dialect: "redis", url: "" };
   readonly #keys: Keyspace;
@@ -43,9 +49,7 @@ export class KvorumKeyv extends EventEmitter implements KeyvStoreAdapter {
     if (keys !== undefined && !isKeyspace(keys))
       throw new TypeError('KvorumKeyv takes a KvClient, or a prefixed view such as client.prefix("cache:")');
     if (options.some((option) => option !== undefined))
-      throw new TypeError(
-        "KvorumKeyv has no options: `namespace`, `ttl` and `throwOnErrors` are options of Keyv",
-      );
+      throw new TypeError("KvorumKeyv has no options: `namespace` and `ttl` are options of Keyv");
     this.#keys = keys;
     // Any number of Keyv instances may share a store, and each adds a listener for its errors.
     this.setMaxListeners(0);
@@ -211,7 +215,7 @@ function prefixesOf(namespace: string | undefined): { prefix: string; prefixInKe
 function serialized(value: unknown): string {
   if (typeof value !== "object" || isUint8Array(value)) return value as string;
   throw new TypeError(
-    "the value is an object, but KvorumKeyv stores only strings: set `serialize` and `deserialize` in Keyv",
+    "the value is an object, but KvorumKeyv stores only strings: do not disable the serialization of Keyv",
   );
 }
 

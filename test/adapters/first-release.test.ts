@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { Keyv } from "keyv";
+import { Keyv } from "keyv-5";
 import { createStorage } from "unstorage";
 import { KvorumStore } from "../../src/adapters/express-session.ts";
 import { KvorumKeyv } from "../../src/adapters/keyv.ts";

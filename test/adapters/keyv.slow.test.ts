@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import Keyv from "keyv";
+import { Keyv as Keyv6 } from "keyv";
+import Keyv from "keyv-5";
 import { KvorumKeyv } from "../../src/adapters/keyv.ts";
 import { KvClient } from "../../src/client/api/client.ts";
 import { Running } from "../support/command-line.ts";
@@ -24,6 +25,25 @@ after(async () => {
 function store(): KvorumKeyv {
   return new KvorumKeyv(client.prefix("cache:"));
 }
+
+test("Keyv 6 stores, lists and clears the keys of its namespace, with their TTLs", async () => {
+  const [users, orders] = ["users", "orders"].map(
+    (namespace) => new Keyv6({ store: store(), namespace }),
+  ) as [Keyv6, Keyv6];
+  await users.set("1", { name: "Alice" }, 60_000);
+  await users.setMany([{ key: "users:1", value: 2 }]);
+  await orders.set("1", "three books");
+  const ms = (await client.ttl("cache::users::1"))!;
+  assert.ok(ms > 30_000 && ms <= 60_000, String(ms));
+  assert.deepEqual(await users.getMany(["1", "users:1", "2"]), [{ name: "Alice" }, 2, undefined]);
+  assert.deepEqual((await Array.fromAsync(users.iterator(), ([key]) => key)).sort(), ["1", "users:1"]);
+  await users.clear();
+  assert.deepEqual(await users.hasMany(["1", "users:1"]), [false, false]);
+  assert.equal(await orders.delete("1"), true);
+
+  await using gone = new KvClient({ addresses: ["127.0.0.1:1"], timeout: 50 });
+  await assert.rejects(new Keyv6({ store: new KvorumKeyv(gone) }).get("1"), { name: "KvClientError" });
+});
 
 test("@keyv/test-suite passes under Vitest", async () => {
   const vitest = join(import.meta.dirname, "../../../node_modules/vitest/vitest.mjs");
@@ -191,7 +211,7 @@ test("a ttl of 0 means no expiry, a numeric string is accepted, and a non-number
 test("a value that Keyv does not serialize is refused with the reason", async () => {
   const keyv = new Keyv({ store: store(), throwOnErrors: true });
   keyv.serialize = undefined;
-  await assert.rejects(keyv.set("a", 1), /set `serialize`/);
+  await assert.rejects(keyv.set("a", 1), /do not disable the serialization/);
 });
 
 test("keys with a ttl expire in the cluster, and keys without one do not", async () => {

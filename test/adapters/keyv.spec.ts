@@ -1,5 +1,5 @@
 import suite, { keyvIteratorTests } from "@keyv/test-suite";
-import Keyv, { type KeyvOptions } from "keyv";
+import Keyv, { type KeyvOptions } from "keyv-5";
 import * as vitest from "vitest";
 import { KvorumKeyv } from "../../src/adapters/keyv.ts";
 import { KvClient } from "../../src/client/api/client.ts";
@@ -22,7 +22,8 @@ class BareKeyv extends Keyv {
   }
 }
 
-for (const Class of [Keyv, BareKeyv as typeof Keyv]) {
-  vitest.describe(Class.name, () => suite(vitest, Class, store));
-  vitest.describe(`${Class.name}: iterators`, () => keyvIteratorTests(vitest, Class, store));
+// The suite is written for Keyv 5, but its types resolve to Keyv 6.
+for (const Class of [Keyv, BareKeyv]) {
+  vitest.describe(Class.name, () => suite(vitest, Class as never, store));
+  vitest.describe(`${Class.name}: iterators`, () => keyvIteratorTests(vitest, Class as never, store));
 }

@@ -61,7 +61,7 @@ export const withAnyTimers: Scenarios = {
   async "the adapters and the Raft core load"() {
     await using node = await startNode();
     await using client = new KvClient(node.address);
-    const cache = new Keyv({ store: new KvorumKeyv(client.prefix("keyv:")), throwOnErrors: true });
+    const cache = new Keyv({ store: new KvorumKeyv(client.prefix("keyv:")) });
     await cache.set("key", 1);
     assert.equal(await cache.get("key"), 1);
     const storage = createStorage({ driver: kvorumDriver({ keys: client.prefix("unstorage:") }) });

@@ -23,12 +23,12 @@ interface Collection {
 }
 
 function inKeyv(store: KvorumKeyv | KeyvRedis<string>, namespace: string): Collection {
-  const keyv = new Keyv({ store, namespace, throwOnErrors: true });
+  const keyv = new Keyv({ store, namespace });
   return {
     add: (id) => keyv.set(id, id),
     async list() {
       const ids = [];
-      for await (const [, id] of keyv.iterator!(undefined)) ids.push(id);
+      for await (const [, id] of keyv.iterator()) ids.push(id);
       return ids;
     },
     clear: () => keyv.clear(),
