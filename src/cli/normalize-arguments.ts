@@ -13,8 +13,7 @@ const listItem = /^(?:\d|(?:normal|replica|slave|pubsub)$)/i;
  * Rewrites arguments that Commander would misread. `-h HOST` becomes `--connect HOST`, for compatibility with
  * redis-cli. `--` is inserted before the command run by `kvorum lock` or `kvorum lease`, so that Commander
  * does not parse its options. Flags of redis-server that kvorum also has are joined with their arguments,
- * and `--config` is inserted before a file that follows `start` or `config check`. `help` is removed before an
- * unknown command, so that Commander suggests a similar one.
+ * and `--config` is inserted before a file that follows `start` or `config check`. `help` may name a nested command.
  */
 export function normalizeArguments(program: Command, args: readonly string[]): string[] {
   const words = [...args];
@@ -26,7 +25,7 @@ export function normalizeArguments(program: Command, args: readonly string[]): s
     if (child !== undefined) {
       command = child;
       if (fileReaders.includes(word) && takesValue(child, "--config")) insertConfigFlag(words, at + 1);
-    } else if (word === "help" && isUnknownCommand(command, words[at + 1])) words.splice(at--, 1);
+    } else if (word === "help" && rewriteHelp(command, words, at)) at--;
     else if (isOption(word)) {
       if (word === "-h") words[at] = meaningOfH(command, words[at + 1]);
       if (takesValue(command, "--config")) joinRedisArguments(words, at);
@@ -63,8 +62,18 @@ function childNamed({ commands }: Command, name: string): Command | undefined {
   return commands.find((child) => child.name() === name);
 }
 
-function isUnknownCommand(parent: Command, word: string | undefined): boolean {
-  return parent.commands.length > 0 && word !== undefined && !isOption(word) && !childNamed(parent, word);
+/**
+ * Replaces the `help` at `at` with `--help` if it names a nested command. Before an unknown command it is removed, so that
+ * Commander suggests a similar one. Returns false if nothing was changed.
+ */
+function rewriteHelp(parent: Command, words: string[], at: number): boolean {
+  const [topic, nested] = words.slice(at + 1);
+  if (parent.commands.length === 0 || topic === undefined || isOption(topic)) return false;
+  const child = childNamed(parent, topic);
+  if (child === undefined) words.splice(at, 1);
+  else if (nested !== undefined && childNamed(child, nested)) words.splice(at, 3, topic, nested, "--help");
+  else return false;
+  return true;
 }
 
 function isOption(word: string): boolean {

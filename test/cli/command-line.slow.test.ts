@@ -75,6 +75,8 @@ test("kvorum help shows the help of the program, a command or a nested command",
     ["help --verbose start", "start "],
     ["help lock", "lock "],
     ["member help add", "member add "],
+    ["help member add", "member add "],
+    ["help config check", "config check "],
     ["help member", "member \\[options]"],
   ] as const) {
     const { code, stdout } = await runKvorum(words.split(" "));
