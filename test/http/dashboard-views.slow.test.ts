@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { limits } from "../../src/base/limits.ts";
+import type { Reply } from "../../src/protocol/reply.ts";
 import { program } from "../support/browser.ts";
 import { Dashboard } from "../support/dashboard.ts";
 import { RawClient } from "../support/server/raw-client.ts";
@@ -123,7 +125,12 @@ test("slow commands are complete and sortable, and omit the dashboard's reads", 
   await client.pipeline(Array.from({ length: 110 }, (_, i) => ["ECHO", i]));
   await ui.visit("#queues");
   await ui.row("workers").waitFor();
-  assert.equal(await client.call("SLOWLOG", "LEN"), 112);
+  const entries = (await client.call("SLOWLOG", "GET", -1)) as Reply[][];
+  const polls = entries.filter((entry) => String(entry[5]) === "page");
+  assert.deepEqual(
+    polls.filter(([, , micros]) => Number(micros) < limits.slowPollMicros),
+    [],
+  );
   await ui.openView("Console");
   await enter("ECHO typed", "typed");
   await ui.openView("Slow commands");

@@ -279,6 +279,8 @@ export const clientLimits = {
   slowlogEntries: 128,
   slowlogArguments: 32,
   slowlogArgumentBytes: 128,
+  /** The slow log omits a read of the dashboard unless it takes this long. */
+  slowPollMicros: 200_000,
   /** Maximum bytes of one command's arguments that MONITOR shows. */
   monitorLineBytes: 65_536, // 64 KiB
   /**

@@ -35,7 +35,7 @@ export interface Stream {
   readonly ignoresRedirects?: boolean;
   /** Set for an in-process client that asks each member itself. Its CLIENT commands cover no other member. */
   readonly addressesOneMember?: boolean;
-  /** Set for an in-process client that polls. The command logs omit its reads, which would displace other entries. */
+  /** Set for an in-process client that polls. The command logs omit its ordinary reads, which would displace other entries. */
   readonly isPolling?: boolean;
   /**
    * Sends bytes. Returns true if they were sent or copied, so the caller may reuse the buffer. Returns false

@@ -12,7 +12,7 @@ export type CommandLogs = Readonly<Record<"slow" | "large-request" | "large-repl
 
 export function createCommandLogs(clock: Clock, settings: Settings): CommandLogs {
   return {
-    slow: new CommandLog(clock, () => settings.slowlogEntries),
+    slow: new CommandLog(clock, () => settings.slowlogEntries, limits.slowPollMicros),
     "large-request": new CommandLog(clock, () => settings.largeRequestEntries),
     "large-reply": new CommandLog(clock, () => settings.largeReplyEntries),
   };
@@ -41,11 +41,14 @@ export class CommandLog {
   totals: LoggedTotals = noTotals;
   readonly #clock: Clock;
   readonly #entriesMax: () => number;
+  readonly #pollMin: number;
   /** Entries by id. Ids only grow, so the oldest entry is the first. */
   readonly #entries: Map<number, CommandLogEntry> = new Map();
   #nextId = 0;
 
-  constructor(clock: Clock, entriesMax: () => number) {
+  /** The reads of a polling client are logged only if their value reaches `pollMin`. */
+  constructor(clock: Clock, entriesMax: () => number, pollMin: number = Number.POSITIVE_INFINITY) {
+    this.#pollMin = pollMin;
     this.#clock = clock;
     this.#entriesMax = entriesMax;
   }
@@ -55,7 +58,7 @@ export class CommandLog {
   }
 
   add(value: number, { flags, isLogged }: Command, args: Arguments, client: ClientState): void {
-    if (flags.includes("skip_slowlog") || (client.isPolling && !isLogged)) return;
+    if (flags.includes("skip_slowlog") || (client.isPolling && !isLogged && value < this.#pollMin)) return;
     const { count, sum, max } = this.totals;
     this.totals = { count: count + 1, sum: sum + value, max: Math.max(max, value) };
     const { remoteAddress, name: clientName } = client;
