@@ -48,7 +48,9 @@ if #KEYS > 1 then
     unpack(needed) }
 end
 for _, words in ipairs(needed) do
-  if select(2, pcall(redis.acl_check_cmd, unpack(words))) == false then return words[1] end
+  if select(2, pcall(redis.acl_check_cmd, unpack(words))) == false then
+    return (words[1] == 'XGROUP' or words[1] == 'XINFO') and words[1] .. ' ' .. words[2] or words[1]
+  end
 end`);
 
 /**
