@@ -45,7 +45,7 @@ const views = {
 } as const;
 
 function Dashboard() {
-  const { failure, info, members, bestOverview } = useSignal(cluster);
+  const { failure, info, members, bestOverview, layout } = useSignal(cluster);
   const { user, credentials, isAsking } = useSignal(login);
   const { isLoaded } = useSignal(userDatabases);
   const name = viewOf(useHash());
@@ -92,6 +92,15 @@ function Dashboard() {
           <section class="verdict bad">
             <h1>No member is reachable</h1>
             <p>{failure.message} Retrying.</p>
+          </section>
+        )}
+        {lacksMetrics && layout !== undefined && layout.cluster.leader === undefined && (
+          <section class="verdict bad">
+            <h1>There is no leader</h1>
+            <p>
+              Commands fail until a majority of the voters is available. A user with permission for INFO sees
+              the details.
+            </p>
           </section>
         )}
         <UnfinishedWork isHidden={isUnauthenticated} />

@@ -43,7 +43,7 @@ export function Doubts({ job, noun, participle }: DoubtsProps) {
     <>
       {presumed > 0 && (
         <p class="notice">
-          Also gone: {count(presumed, noun)}, probably {participle} by a request whose reply was lost.
+          Not counted: {count(presumed, noun)}, probably {participle} by a request whose reply was lost.
         </p>
       )}
       {unconfirmed > 0 && (status !== "running" || obstacle) && (

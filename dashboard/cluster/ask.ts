@@ -1,3 +1,4 @@
+import { appliedBy } from "../../src/base/errors.ts";
 import type {
   CommandsRequest,
   CommandsResponse,
@@ -13,8 +14,10 @@ import { login } from "./login.ts";
 const noResponse = -1;
 /** The limit for a request and its response. It is three times the time after which a member gives up on a command. */
 const timeoutMs = 30_000;
+/** A login moves on to the next member after this time. */
+const loginTimeoutMs = 5_000;
 /** Matches the error replies of a member or cluster that is unavailable for the moment. */
-const temporaryErrors = /^(?:CLUSTERDOWN|NOREPLICAS|LOADING|BUSY|TRYAGAIN|NOT_LEADER|UNKNOWN_OUTCOME) /;
+const temporaryErrors = /^(?:CLUSTERDOWN|NOREPLICAS|LOADING|BUSY|TRYAGAIN|NOT_LEADER) /;
 
 /** An API request that was rejected or did not reach a member, or an error reply. */
 export class Failure extends Error {
@@ -43,26 +46,26 @@ export class Failure extends Error {
 
   /** Whether the commands may have been executed nevertheless. */
   get isInDoubt(): boolean {
-    return this.isUnreachable || this.status >= 500 || this.message.startsWith("UNKNOWN_OUTCOME ");
+    const applied = appliedBy(this.message.split(" ", 1)[0]!) ?? "no";
+    return this.isUnreachable || this.status >= 500 || applied !== "no";
   }
 }
 
 /**
  * Sends an API request to the member at `base`, and passes the response to `read`. Rejects with `Failure` if the
- * member refuses it, or stops responding before `read` has finished.
+ * member refuses it, or if the connection breaks or the signal aborts before `read` has finished.
  */
 async function exchange<T>(
   base: string,
   path: string,
-  options: RequestInit,
+  options: RequestInit & { readonly signal: AbortSignal },
   read: (response: Response) => Promise<T>,
 ): Promise<T> {
   const { credentials } = login;
   const link = linkTo(base);
   const headers = { ...(credentials && { authorization: `Basic ${credentials}` }), ...options.headers };
-  const signal = AbortSignal.any([link.signal, options.signal ?? AbortSignal.timeout(timeoutMs)]);
   try {
-    const response = await fetch(`${base}api/${path}`, { cache: "no-store", ...options, headers, signal });
+    const response = await fetch(`${base}api/${path}`, { cache: "no-store", ...options, headers });
     if (response.ok) return await read(response);
     const { status } = response;
     const refusal = (await response.json().catch(() => undefined)) as Refusal | undefined;
@@ -71,7 +74,7 @@ async function exchange<T>(
   } catch (error) {
     if (error instanceof Failure) throw error;
     throw new Failure(
-      `${link.name} ${signal.aborted ? "is not responding" : "cannot be reached"}.`,
+      `${link.name} ${options.signal.aborted ? "is not responding" : "cannot be reached"}.`,
       noResponse,
     );
   }
@@ -79,7 +82,8 @@ async function exchange<T>(
 
 /** Sends an API request, and resolves with its JSON response. A `signal` replaces the default timeout. */
 export function ask<T>(base: string, path: string, options: RequestInit = {}): Promise<T> {
-  return exchange(base, path, options, (response) => response.json() as Promise<T>);
+  const signal = linkTo(base).or(options.signal ?? AbortSignal.timeout(timeoutMs));
+  return exchange(base, path, { ...options, signal }, (response) => response.json() as Promise<T>);
 }
 
 /** Verifies the user name and password with the first member that responds, then stores them. Rejects with `Failure`. */
@@ -90,7 +94,8 @@ export async function logIn(bases: readonly string[], user: string, password: st
   const request = post(commandsOf(0, [["PING"]]));
   const headers = { ...request.headers, authorization: `Basic ${credentials}` };
   for (const base of bases) {
-    const failure = await ask(base, "commands", { ...request, headers }).then(
+    const signal = base === bases.at(-1) ? null : AbortSignal.timeout(loginTimeoutMs);
+    const failure = await ask(base, "commands", { ...request, headers, signal }).then(
       () => undefined,
       (error: Failure) => error,
     );
@@ -135,7 +140,7 @@ export function failureOf({ error }: { readonly error: string }, command?: reado
 
 /**
  * Executes a command that pushes messages, and passes each reply and message to the callback until `signal`
- * aborts.
+ * aborts or the member stops responding.
  */
 export function follow(
   base: string,
@@ -144,7 +149,7 @@ export function follow(
   signal: AbortSignal,
   onLine: (line: FollowLine) => void,
 ): Promise<void> {
-  return readLines(base, "follow", commandsOf(db, [words]), signal, onLine);
+  return readLines(base, "follow", commandsOf(db, [words]), linkTo(base).or(signal), onLine);
 }
 
 /** Posts `body`, and passes each JSON line of the response to the callback until it ends or `signal` aborts. */

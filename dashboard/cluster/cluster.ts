@@ -154,8 +154,10 @@ class Cluster extends Signal {
   /** Polls a member, and then at once any others that have become known. */
   async #poll(source: Source): Promise<void> {
     await source.poll();
-    // A member that is only busy gets more time if there is no other one.
-    if (source.failure?.isUnreachable && this.#responding.length > 0) linkTo(source.base).abortPending();
+    // A leader that the others still follow is only busy, and so may be the only member that this browser knows.
+    const link = linkTo(source.base);
+    if (source.failure?.isUnreachable && this.layout !== undefined && this.layout.cluster.leader !== link.id)
+      link.abortPending();
     for (const base of this.#otherAddresses.map(baseOf).filter((one) => !this.#sources.has(one))) {
       this.#sources.set(base, new Source(base));
       void this.#poll(this.#sources.get(base)!);

@@ -16,8 +16,9 @@ class Link {
       : `Member ${this.id}`;
   }
 
-  get signal(): AbortSignal {
-    return this.#abort.signal;
+  /** Returns a signal that aborts with `signal`, or at the next call of `abortPending`. */
+  or(signal: AbortSignal): AbortSignal {
+    return AbortSignal.any([this.#abort.signal, signal]);
   }
 
   /** Aborts the requests that are pending now. */

@@ -118,7 +118,7 @@ function warningsOf(lines: readonly string[]): string[] {
   if (isWaiting || state.mode === "transaction") database += " (unless a queued SELECT changes it)";
   for (const line of lines) {
     const selected = /^\W*select\W+(\d+)/i.exec(line)?.[1];
-    if (selected !== undefined) database = `database ${selected} (or of the current one, if SELECT fails)`;
+    if (selected !== undefined) database = `database ${selected} (provided that SELECT succeeds)`;
     const name = needsConfirmation.exec(line)?.[1]?.toUpperCase();
     const scope = name === "FLUSHDB" ? database : "all databases";
     if (name === "SHUTDOWN") warnings.add(`SHUTDOWN stops ${member || "this member"}.`);

@@ -121,7 +121,7 @@ function changeText({ type, row }: Selection, found: Selection): string {
   if (found.row === undefined) return `This ${one} no longer exists.`;
   if (type !== "list") return `Another client has changed this ${one} to:`;
   return found.row.cells[0] === row?.cells[0]
-    ? `The list has shifted. The first such element now has index ${found.row.id}.`
+    ? `The list has changed. The first element with this value is now at index ${found.row.id}.`
     : `This element was changed or removed. Index ${found.row.id} now holds:`;
 }
 

@@ -31,10 +31,10 @@ export function KeysPage() {
   const [edits, setEdits] = useState(0);
   const refresh = (): void => setRefreshes((count) => count + 1);
   // Scan again after an election, which may have interrupted the scan or ended an outage.
-  const { info } = useSignal(cluster);
-  const lastInfo = useRef(info);
-  lastInfo.current = info ?? lastInfo.current;
-  const leader = lastInfo.current?.leader;
+  const group = useSignal(cluster).layout?.cluster;
+  const lastGroup = useRef(group);
+  lastGroup.current = group ?? lastGroup.current;
+  const leader = lastGroup.current?.leader;
   const { isDeleting } = useSignal(deletionForm);
   const version = `${refreshes} ${leader} ${isDeleting}`;
   const mode = search === "" ? "browse" : "search";

@@ -1,4 +1,4 @@
-/** Sends the write of a dialog exactly once, and only if its condition holds. */
+/** Sends the write of a dialog at most once, and only if its condition holds. In a session, it can be retried safely. */
 import type { CheckedRequest, CommandsResponse, Value } from "../../src/http/api.ts";
 import { ask, call, callAll, Failure, failureOf, isError, isForbidden, post } from "../cluster/ask.ts";
 import { cluster } from "../cluster/cluster.ts";
@@ -7,12 +7,15 @@ import { items } from "../parts/text.ts";
 import { Conflict, Unconfirmed } from "../parts/write-failures.ts";
 import { type Check, checkScript, type Write } from "./writes.ts";
 
-/** How long the user has to retry a write whose reply was lost. */
+/** A write whose reply was lost can be retried for this long. */
 const sessionTtlMs = 900_000;
 /** A transaction is repeated this often if other clients write to its key between WATCH and EXEC. */
 const transactionsMax = 10;
 /** The errors that a write itself causes. Any other error of a retry says nothing about the first attempt. */
 const executionError = /^(ERR(?! unknown command)|WRONGTYPE|BUSYGROUP|NOGROUP) /;
+
+/** The errors after which a retry in the same session cannot tell the outcome. */
+const finalDoubt = /^(NOSESSION|REPLY_NOT_KEPT|OUTDATED_SEQUENCE) /;
 
 /** Executes a write and resolves with its reply. Rejects with `Conflict`, `Unconfirmed` or another `Failure`. */
 export async function send(db: number, write: Write): Promise<Value> {
@@ -38,9 +41,11 @@ export async function send(db: number, write: Write): Promise<Value> {
         : new Unconfirmed((error as Error).message, retry);
     });
     if (isError(reply) && (failureOf(reply).isInDoubt || (isRetry && !executionError.test(reply.error))))
-      throw new Unconfirmed(failureOf(reply).message, /^NOSESSION /.test(reply.error) ? undefined : retry);
+      throw new Unconfirmed(failureOf(reply).message, finalDoubt.test(reply.error) ? undefined : retry);
+    if (reply === "interrupted" && sequence < transactionsMax) return attempt(false);
+    // A session that cannot be closed expires.
+    if (session !== undefined) callAll(cluster.base, db, [["SESSION", "CLOSE", session]]).catch(() => {});
     if (reply !== "interrupted") return resultOf(db, write, reply);
-    if (sequence < transactionsMax) return attempt(false);
     throw new Failure(
       "Other clients write to this key too often, so nothing was saved. Try again, or use a user with permission for EVAL.",
     );
@@ -76,7 +81,9 @@ async function transact(
   let { replies } = await ask<CommandsResponse>(cluster.base, "commands/checked", post(body));
   const failed = replies.find(isError);
   if (failed && isForbidden(failed) && /'(watch|multi|exec)'/i.test(failed.error))
-    throw new Failure("This change needs permission for EVAL, or for WATCH, MULTI and EXEC.");
+    throw new Failure(
+      `Besides ${words[0]}, this change needs permission for EVAL, or for WATCH, MULTI and EXEC.`,
+    );
   if (failed) return failed;
   if (replies.length < body.commands.length) {
     if (!isRetry) return "changed";
@@ -94,7 +101,8 @@ async function transact(
 }
 
 async function resultOf(db: number, { words, ifNone, conflict }: Write, reply: Value): Promise<Value> {
-  if (isError(reply)) throw reply.error.startsWith("WRONGTYPE ") ? new Conflict(conflict) : failureOf(reply);
+  if (isError(reply))
+    throw reply.error.startsWith("WRONGTYPE ") ? new Conflict(conflict) : failureOf(reply, words);
   const isNone = reply === 0 || reply === null || (Array.isArray(reply) && reply.length === 0);
   const outcome = isNone ? ifNone : reply;
   if (outcome === "changed") throw new Conflict(conflict);

@@ -77,7 +77,7 @@ export function WholeValue({ db, name, type, stored, draft, isLeaseKnown, saved,
         {draft && (isOutdated || hasConflict) && (
           <p class="notice" role="alert">
             {hasConflict && "Your edit was not saved. "}The stored value has changed since you began this
-            edit. Compare it with the current value below, then save again to replace that.
+            edit. Compare it with the current value below, then save again to overwrite it.
           </p>
         )}
         {isDocument ? (

@@ -5,7 +5,7 @@ import { type Bytes, label, preview, shortLabel } from "../parts/bytes.ts";
 import { Action } from "../parts/controls.tsx";
 import { Dialog } from "../parts/dialog.tsx";
 import { Failed } from "../parts/failed.tsx";
-import { count } from "../parts/format.ts";
+import { clock, count } from "../parts/format.ts";
 import { useLoad } from "../parts/load.ts";
 import { useSignal } from "../parts/signal.ts";
 import { Table } from "../parts/table.tsx";
@@ -164,7 +164,8 @@ function SweepStatus({ sweep, settled }: { readonly sweep: LetterSweep; readonly
     <>
       <JobStatus job={sweep}>
         {action === "Retry" ? "Retried" : "Deleted"} {count(done, "dead letter")} of {scopeOf(letters.group)}
-        {status === "complete" ? "." : status === "running" ? " so far." : ", and then stopped."}
+        {status === "complete" ? "." : status === "running" ? " so far." : ", and then stopped."} Started at{" "}
+        {clock(sweep.startedMs)}.
       </JobStatus>
       <Doubts job={sweep} noun="dead letter" participle={action === "Retry" ? "retried" : "deleted"} />
       {[...refused].map(([reason, total]) => (

@@ -27,9 +27,7 @@ export function ChangesPage() {
 }
 
 function Changes() {
-  const { info, failure } = useSignal(cluster);
-  // Without the INFO permission, the leader is not known.
-  const hasLeader = info?.leader !== undefined || failure?.status === 403;
+  const hasLeader = useSignal(cluster).layout?.cluster.leader !== undefined;
   const [text, setText] = useRetained("changes prefix", "");
   const prefix = useSettled(text);
   const [db, setDb] = useRetained("changes database", userDatabases.nearest(cluster.unsplitDatabase));

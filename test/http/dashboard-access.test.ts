@@ -10,10 +10,10 @@ import { until } from "../support/until.ts";
 /** The parts of dashboard/ that the tests use. That folder is compiled with the types of a browser. */
 interface Job {
   readonly status: string;
-  readonly deleted: number;
+  readonly done: number;
   readonly denied: number;
   readonly remaining: number;
-  run(): Promise<void>;
+  run(): void;
 }
 
 interface Analysis extends Pick<Job, "status" | "denied" | "run"> {
@@ -66,38 +66,43 @@ async function logInAs(t: TestContext, ...rules: string[]) {
   return { page, admin };
 }
 
+function run(job: Pick<Job, "status" | "run">): Promise<unknown> {
+  job.run();
+  return until(() => job.status !== "running");
+}
+
 /** Previews the deletion of all keys as a user with these ACL rules. */
 async function previewAs(t: TestContext, ...rules: string[]) {
   const { page, admin } = await logInAs(t, ...rules);
   const preview = new page.DeletionPreview({ db: 0, pattern: "*", type: "" });
-  await preview.run();
+  await run(preview);
   assert.equal(preview.status, "complete");
   const keys = async (): Promise<string[]> => ((await admin.call("KEYS", "*")) as string[]).sort();
   return { page, admin, keys, deletion: new page.Deletion(preview) };
 }
 
-function outcomeOf({ status, deleted, denied, remaining }: Job) {
-  return { status, deleted, denied, remaining };
+function outcomeOf({ status, done, denied, remaining }: Job) {
+  return { status, done, denied, remaining };
 }
 
 test("a bulk deletion skips denied keys, and keys that were not previewed", async (t) => {
   const { admin, keys, deletion } = await previewAs(t, "~own:*", "+del");
   await admin.call("SET", "own:new", "x");
-  await deletion.run();
-  assert.deepEqual(outcomeOf(deletion), { status: "complete", deleted: 2, denied: 1, remaining: 0 });
+  await run(deletion);
+  assert.deepEqual(outcomeOf(deletion), { status: "complete", done: 2, denied: 1, remaining: 0 });
   assert.deepEqual(await keys(), ["foreign", "own:new"]);
 });
 
 test("a bulk deletion fails for a user who may not execute DEL", async (t) => {
   const { keys, deletion } = await previewAs(t, "~*");
-  await deletion.run();
-  assert.deepEqual(outcomeOf(deletion), { status: "failed", deleted: 0, denied: 0, remaining: 3 });
+  await run(deletion);
+  assert.deepEqual(outcomeOf(deletion), { status: "failed", done: 0, denied: 0, remaining: 3 });
   assert.equal((await keys()).length, 3);
 });
 
 test("a bulk deletion does not continue as the default user after a logout", async (t) => {
   const { page, keys, deletion } = await previewAs(t, "~own:*", "+del");
-  const running = deletion.run();
+  const running = run(deletion);
   page.login.end();
   await running;
   assert.equal(deletion.status, "stopped");
@@ -113,13 +118,13 @@ test("a bulk deletion does not continue as the default user after a logout", asy
 test("a memory analysis counts denied keys, and fails for a user who may not execute MEMORY", async (t) => {
   const { page, admin } = await logInAs(t, "~own:*", "+memory");
   const partial = new page.MemoryAnalysis(0, "");
-  await partial.run();
+  await run(partial);
   assert.deepEqual([partial.status, partial.total.keys, partial.denied], ["complete", 2, 1]);
   assert.deepEqual(Array.from(partial.largestKeys, ({ name }) => name).sort(), ["own:1", "own:2"]);
 
   await admin.call("ACL", "SETUSER", "app", "-memory");
   const forbidden = new page.MemoryAnalysis(0, "");
-  await forbidden.run();
+  await run(forbidden);
   assert.deepEqual([forbidden.status, forbidden.total.keys, forbidden.denied], ["failed", 0, 0]);
 });
 

@@ -162,7 +162,7 @@ test("a deletion that is stopped or interrupted accounts for every key", program
   await see("Waiting for the cluster, and retrying automatically");
   await repeated.continue();
   await see("Deleted 1,500 of 2,500 keys");
-  await see("Also gone: 1,000 keys, probably deleted by a request whose reply was lost.");
+  await see("Not counted: 1,000 keys, probably deleted by a request whose reply was lost.");
   assert.equal(await ui.client.call("DBSIZE"), 0);
 });
 

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { Route } from "playwright-core";
 import { program } from "../support/browser.ts";
 import { Dashboard } from "../support/dashboard.ts";
 import { until } from "../support/until.ts";
@@ -15,15 +16,19 @@ async function expectText(button: string, text: string): Promise<void> {
   await dialog().getByText(text).waitFor();
 }
 
-/** Lets the member execute the next request that contains `text`, and drops its response. */
-async function loseReply(text: string): Promise<void> {
+function loseReply(text: string): Promise<void> {
+  return replaceReply(text, (route) => route.abort());
+}
+
+/** Lets the member execute the next request that contains `text`, and has `respond` replace its response. */
+async function replaceReply(text: string, respond: (route: Route) => Promise<void>): Promise<void> {
   await ui.page.unrouteAll({ behavior: "wait" });
   let isLost = false;
   await ui.page.route("**/api/commands{,/checked}", async (route) => {
     if (isLost || !route.request().postData()!.includes(text)) return route.continue();
     isLost = true;
     await route.fetch();
-    await route.abort();
+    await respond(route);
   });
 }
 
@@ -92,6 +97,29 @@ test(
   },
 );
 
+test("a write that is applied on too few voters is not offered again as a new one", program, async () => {
+  await run("RPUSH key first");
+  await ui.visit("#keys/0/key");
+  await ui.button("Add element").click();
+  await field("Element").fill("second");
+  await replaceReply("RPUSHX", (route) =>
+    route.fulfill({ json: { replies: [{ error: "UNDER_REPLICATED 1 of 2 voters have the write" }] } }),
+  );
+  await expectText("Add", "may have been applied");
+  await ui.confirm("Try again");
+  assert.deepEqual(await run("LRANGE key 0 -1"), ["first", "second"]);
+});
+
+test("a user who may only read a key learns which command is denied", program, async () => {
+  await run("SET key old");
+  await asUser("+@all resetkeys %R~key", "key", async () => {
+    await field("Value").fill("new");
+    await ui.button("Save").click();
+    await ui.expectRefusal("Overwrite", "needs a key pattern that allows SET on this key");
+    await ui.button("Undo").click();
+  });
+});
+
 test("an add never recreates a key that has expired or was replaced", program, async () => {
   for (const [command, one, input] of [
     ["HSET key a 1", "field", "Field"],
@@ -137,7 +165,7 @@ test(
     await ui.button("Edit", ui.row("second")).click();
     await field("Element").fill("mine");
     await run("LPOP list");
-    await expectText("Save", "now has index 0");
+    await expectText("Save", "is now at index 0");
     await ui.confirm("Overwrite");
     assert.deepEqual(await run("LRANGE list 0 -1"), ["mine", "third"]);
 

@@ -90,11 +90,16 @@ test(
       await page.getByText(`cannot reach them: ${leader}.`).waitFor();
     }
 
-    await admin.call("ACL", "SETUSER", "oncall", "off");
+    await admin.call("ACL", "SETUSER", "oncall", "-client|list");
+    await late.getByText(/'client\|list' command \(at n\d\)\. The data shown/).waitFor();
+    await admin.call("ACL", "SETUSER", "oncall", "+client|list", "off");
     await late.getByLabel("Password").waitFor();
     await admin.call("ACL", "SETUSER", "oncall", "on");
     await logIn(late, "oncall");
     await late.getByRole("row", { name: /^renamed / }).waitFor();
+
+    await cluster.kill(last);
+    await late.getByRole("heading", { name: "There is no leader" }).waitFor();
   },
 );
 

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { Route } from "playwright-core";
 import { siblingSuffixOf } from "../../src/protocol/sibling-suffix.ts";
 import { browse, open, patience, program } from "../support/browser.ts";
 import { Cluster } from "../support/cluster.ts";
@@ -24,28 +25,32 @@ test("Retry all stops while the leader is suspended, and continues after its dea
   page.setDefaultTimeout(patience.timeout);
   const click = (name: string) => page.getByRole("button", { name, exact: true }).last().click();
   // The third request is executed, but its reply is lost. All members are suspended, so that the wait lasts.
-  const suspended = Promise.withResolvers<void>();
+  const suspended = Promise.withResolvers<Route>();
   let requests = 0;
   await page.route("**/api/commands", async (route) => {
     if (!route.request().postData()?.includes("REASON") || ++requests !== 3) return route.continue();
     await route.fetch();
     for (const id of ids) cluster.pause(id);
-    suspended.resolve();
+    suspended.resolve(route);
   });
   await click("Retry all");
   await page.getByRole("dialog").waitFor();
   await click("Retry all");
-  await suspended.promise;
+  const pending = await suspended.promise;
   await click("Stop");
-  await page.getByText("Retried 100 dead letters of all groups, and then stopped.").waitFor();
+  // An election can interrupt an earlier request too, so only the sum of the counts is certain.
+  await page.getByText(/^Retried \d+ dead letters of all groups, and then stopped/).waitFor();
   await page.getByText("50 dead letters may or may not have been retried.").waitFor();
   await click("Continue");
-  await page.getByText("Waiting for the cluster, and retrying automatically").waitFor();
 
   await cluster.kill(leader);
+  await pending.abort();
+  await page.getByText("Waiting for the cluster, and retrying automatically").waitFor();
   for (const id of ids) if (id !== leader) cluster.resume(id);
-  await page.getByText(`Retried ${total - 50} dead letters of all groups.`).waitFor();
-  await page.getByText("Also gone: 50 dead letters, probably retried").waitFor();
+  const countIn = async (text: RegExp) => Number(text.exec(await page.getByText(text).innerText())![1]);
+  const confirmed = await countIn(/^Retried (\d+) dead letters of all groups\./);
+  const presumed = await countIn(/^Not counted: (\d+) dead letters, probably retried/);
+  assert.equal(confirmed + presumed, total);
   const lengths = [await cluster.call(follower, "XLEN", "q"), await cluster.call(follower, "XLEN", dead)];
   assert.deepEqual([lengths, faults], [[total, 0], []]);
 });

@@ -224,15 +224,14 @@ test(
       ]);
 
       await page.getByRole("button", { name: evil }).click();
-      const value = page.getByRole("textbox", { name: "Value" });
+      const value = page.getByRole("textbox", { name: "Value", exact: true });
       await value.fill("better");
       await client.call("SET", evil, "changed by somebody else");
       await button("Save").click();
       await button("Overwrite").click();
-      await page.getByText("Another client has changed this key").waitFor(patience);
-      await button("Cancel").click();
-      await button("Reload").click();
-      await button("Discard").click();
+      await page.getByText("Your edit was not saved.").waitFor(patience);
+      await page.getByRole("textbox", { name: "Current value" }).waitFor(patience);
+      await button("Undo").click();
       await until(async () => (await value.inputValue()) === "changed by somebody else");
       await value.fill("better");
       await button("Save").click();
