@@ -74,6 +74,7 @@ export const slowLists: Readonly<Record<string, readonly string[]>> = {
     "test/cli/loading.",
     "test/clients/failover.",
     "test/cluster/leader-death.",
+    "test/http/dashboard-edits.",
     "test/http/dashboard-renames.",
     "test/names/lookup.",
     "test/package.",
