@@ -233,3 +233,32 @@ test("the overview reports each event once, with its reason", async () => {
   assert.equal(await served.call([["GET", "key"]]), "max number of clients reached");
   for (const one of clients) one.socket.destroy();
 });
+
+test("a checked request executes its remaining commands only after the expected replies", async () => {
+  await using served = await Served.start();
+  await served.call([["SET", "key", "text"]]);
+  const commands = [
+    ["GET", "key"],
+    ["STRLEN", "key"],
+    ["INCR", "count"],
+  ];
+  for (const [expected, replies] of [
+    [
+      ["text", 4],
+      ["text", 4, 1],
+    ],
+    [
+      ["other", 4],
+      ["text", 4],
+    ],
+    [
+      ["text", 5],
+      ["text", 4],
+    ],
+    [[{ base64: btoa("text") }], ["text", 4, 2]],
+  ])
+    assert.deepEqual(await served.ask("/api/commands/checked", {}, { commands, expected }), [
+      200,
+      { replies },
+    ]);
+});

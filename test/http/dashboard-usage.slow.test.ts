@@ -80,3 +80,15 @@ test("the overview adds up the usage at all members, and names those that report
   await page.unrouteAll({ behavior: "wait" });
   assert.deepEqual(faults, []);
 });
+
+test("a user without INFO is told that a view covers only one shard", program, async () => {
+  await using cluster = await ShardedCluster.start(1, flags);
+  await cluster.split();
+  await untilSettled(cluster);
+  using client = await cluster.client("n1");
+  await client.call("ACL", "SETUSER", "default", "-info");
+  await using browser = await browse();
+  const host = httpOf(cluster, "n1");
+  const page = await open(browser, `http://${host}/#clients`, [host], []);
+  await page.getByText("These are the clients of shard 0 only.").waitFor(patience);
+});
