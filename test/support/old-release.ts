@@ -1,4 +1,5 @@
 import { execFileSync, spawnSync } from "node:child_process";
+import { hash } from "node:crypto";
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -38,13 +39,11 @@ export function oldRelease(release: Release = previous): string {
   return join(releaseFolder(release), "bin/kvorum.js");
 }
 
-/** Returns the checkout of an old release. It is built on first use, and cached for all tests on this machine. */
+/** Returns the checkout of an old release. It is built on first use, and cached for all tests of this checkout. */
 export function releaseFolder({ commit }: Release = previous): string {
-  const folder = join(tmpdir(), `kvorum-release-${commit}`);
+  // Its node_modules is a link into this checkout, so other checkouts cannot share it.
+  const folder = join(tmpdir(), `kvorum-release-${commit}-${hash("sha256", root).slice(0, 8)}`);
   const program = join(folder, "bin/kvorum.js");
-  // node_modules is a link into the checkout that built the release, which may have been removed since.
-  if (existsSync(program) && !existsSync(join(folder, "node_modules")))
-    rmSync(folder, { recursive: true, force: true });
   if (existsSync(program)) return folder;
   const partial = mkdtempSync(join(tmpdir(), "kvorum-release-"));
   const archive = join(partial, "sources.tar");
