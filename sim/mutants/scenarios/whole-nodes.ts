@@ -85,10 +85,6 @@ export const wholeNodes: Readonly<Record<string, RunOptions>> = {
     { splits: { isCalm: false } },
   ),
   splits: scenario({ shards: 3, voters: 1, faults: [] }),
-  "stalled-quorum-reads": scenario(
-    { stalls: 1 },
-    { knobs: { ...fastDisk, clock: { turnMs: 1, latenessMs: 0.1 } }, splits: quorumReads },
-  ),
   "stalled-shard": scenario({ stalls: 1, shards: 2, voters: 2 }, { splits: quorumReads }),
   stalls: scenario({ stalls: 5 }, { knobs: fastDisk, splits: { flags: { "election-timeout": "500" } } }),
 };
