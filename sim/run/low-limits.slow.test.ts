@@ -17,7 +17,7 @@ const fixed: Readonly<Record<string, string>> = {
     hungCommandMsMin longPauseMs loggedPauseMs progressCheckMs stallMs largeRevisionKeptMs splitFrozenMsMax
     splitPreparedMsMax linkRenewalMs diskRetryMsMax sessionTtlMsMax leaseMsMax lockCheckMsMax returnRecordMs
     scriptMsMax reducedScriptMsMin throttleFactorMin throttleFactorMax vitalsPeriodMs slowPeriods slowWriteMs
-    startLeaderWaitMs startUsersWaitMs indexPollMs indexPauseMsMax`,
+    startLeaderWaitMs startUsersWaitMs indexPollMs indexPauseMsMax slowPollMicros`,
   "A time slice that does no work at 0 ms, and that no other value ends in simulated time": "imageMsPerTurn",
   "Part of a file format, a protocol or the replicated state": `
     argumentsAnnouncedMax unauthenticatedArgumentsMax unauthenticatedBulkBytesMax databases databasesMax deadlineMsMax

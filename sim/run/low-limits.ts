@@ -87,6 +87,8 @@ const capacities: Limits<readonly number[]> = {
   indexMsPerTick: [0],
   indexBacklogStepsMax: [1],
   indexMarkBytesMax: [1],
+  indexFailuresListed: [1],
+  indexFailureBytesMax: [4],
   searchDeletedKeyBytes: [16],
   // Log
   logCacheBytesMax: [65_536, 4_194_304],
