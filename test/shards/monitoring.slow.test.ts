@@ -15,6 +15,8 @@ async function startShards(): Promise<ShardedCluster> {
   const cluster = await ShardedCluster.start(1, { redirect: "moved", "http-listen": "127.0.0.1:0" });
   await cluster.split();
   await untilSettled(cluster);
+  // Shard 0 removes the learner of the split only after it has released the slots.
+  await until(() => cluster.nodes.get("n1")!.replica.status!.configuration.members.length === 1);
   return cluster;
 }
 
