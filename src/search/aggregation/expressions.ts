@@ -182,7 +182,12 @@ export class RowExpressionParser {
 
   #peek(): string {
     tokenPattern.lastIndex = this.#start + this.#token.length;
-    return tokenPattern.exec(this.#text)![1]!;
+    try {
+      return tokenPattern.exec(this.#text)![1]!;
+    } catch {
+      // V8 stops optimizing patterns once a process has compiled many. A token of megabytes then overflows their stack.
+      throw tooLarge("a number, name or string of an expression is too long: shorten it");
+    }
   }
 
   #fail(): never {
