@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { test } from "node:test";
 import { fc } from "../../../test/support/fast-check.ts";
 import { exactSum } from "../../../test/support/search/plain-aggregation.ts";
@@ -177,6 +178,15 @@ test("depth and size are bounded, and a long chain is not deep", () => {
   for (const part of ["'\\", "\\'", "@\\", "11", "  "])
     assert.throws(() => evaluate(`${part.repeat(half - 1)}#`), SearchError, part);
   assert.throws(() => evaluate("1".repeat(2 * half + 1)), { message: /^TOO_LARGE .* bytes/ });
+});
+
+test("a very long number is a search error also if V8 does not optimize patterns", () => {
+  const program = `
+    import { RowExpressionParser } from ${JSON.stringify(import.meta.resolve("./expressions.js"))};
+    try { new RowExpressionParser().parse("1".repeat(${limits.searchQueryBytesMax}), {}); }
+    catch (error) { console.log(error.message); }`;
+  const flags = ["--no-regexp-optimization", "--input-type=module", "--eval", program];
+  assert.match(String(execFileSync(process.execPath, flags)), /^TOO_LARGE .* too long/);
 });
 
 test("only equal values share a key, which is short enough for V8 to hash", () => {

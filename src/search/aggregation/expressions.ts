@@ -185,7 +185,7 @@ export class RowExpressionParser {
     try {
       return tokenPattern.exec(this.#text)![1]!;
     } catch {
-      // V8 stops optimizing patterns once a process has compiled many. A token of megabytes then overflows their stack.
+      // If V8 has not optimized the pattern, a token of several megabytes overflows its backtracking stack.
       throw tooLarge("a number, name or string of an expression is too long: shorten it");
     }
   }
