@@ -139,6 +139,34 @@ test("a login that waits for the users is disconnected after login-timeout", asy
   assert.equal(server.clients.size, 0);
 });
 
+const advances = {
+  "applies entries": (step: number) => ({ appliedIndex: step }),
+  "receives a snapshot": (step: number) => ({ replication: { transfer: step > 0 ? {} : undefined } }),
+};
+
+for (const [activity, stateAt] of Object.entries(advances))
+  test(`a restarted member holds logins while it ${activity}, and serves its stored users once that stalls`, async (t) => {
+    const { server, clock, send, settle } = await startJoining(t);
+    Object.assign(server.parts, { isJoining: () => false });
+    const status = { configuration: { members: ["n1", "n2"].map((id) => ({ id, isVoter: true })) } };
+    /** Lets twice the write timeout pass. */
+    const run = async (isAdvancing: boolean): Promise<void> => {
+      for (let ms = 100; ms <= 2 * server.settings.writeTimeoutMs; ms += 100) {
+        Object.assign(server.replica, { status }, stateAt(isAdvancing ? ms : 0));
+        clock.advance(100);
+      }
+      await settle();
+    };
+    Object.assign(server.replica, { status });
+    const client = await send(local, "SELECT 1");
+    await run(true);
+    assert.equal(client.text, "");
+    await run(false);
+    assert.equal(client.text, "+OK\r\n");
+    await run(true);
+    assert.equal((await send(local, "SELECT 1")).text, "+OK\r\n");
+  });
+
 function sha256(text: string): string {
   return createHash("sha256").update(text).digest("hex");
 }

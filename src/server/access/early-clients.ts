@@ -60,9 +60,9 @@ export const startupCommands: ReadonlySet<string> = new Set([
  * A member that has just started may not know the current users: it is new, or they changed while it was down.
  * It passes through these states:
  *
- *     lacks users    It is loading, joining or waiting for the leader. It executes only `startupCommands`, and
+ *     lacks users    It is loading, joining or catching up with the leader. It executes only `startupCommands`, and
  *                    neither accepts nor rejects any login but that with its own `requirepass`
- *     stored users   It has not reached the leader in time, and serves the users that it had when it stopped.
+ *     stored users   It has found no leader or made no progress, and serves the users that it had when it stopped.
  *                    Commands that need the leader anyway, and failed logins, wait for the current users
  *     caught up      It has had the current users. The earlier logins are checked again
  */
@@ -74,8 +74,11 @@ export class EarlyClients {
   /** Whether the member has reached the leader. It is caught up once `check` is done too. */
   #hasReachedLeader: boolean;
   #isReading = false;
-  /** The monotonic time since which the member has had complete data. */
-  #loadedMs: number | undefined;
+  /** The monotonic time since which the member has had complete data, but has come no closer to the leader's. */
+  #idleSinceMs: number | undefined;
+  #appliedIndex: number | undefined;
+  /** Whether the member has stopped waiting for the leader. Later progress does not hold its clients again. */
+  #servesStoredUsers = false;
   /** Whether any client may still have an `EarlyLogin`. */
   #hasLogins = true;
   /** The clients that wait until the member has users. */
@@ -105,10 +108,12 @@ export class EarlyClients {
     this.#checkSoleVoter();
     if (access.configured.isStarting) return true;
     if (this.#isCaughtUp) return false;
-    this.#loadedMs = this.#isLoading ? undefined : (this.#loadedMs ?? coarseMs);
-    if (this.#loadedMs === undefined || parts.isJoining?.() || this.check.isPending) return true;
+    if (this.#isLoading || (!this.#servesStoredUsers && this.#hasAdvanced())) this.#idleSinceMs = undefined;
+    else this.#idleSinceMs ??= coarseMs;
     const waitMs = replica.availability.hasLeader ? settings.writeTimeoutMs : limits.startUsersWaitMs;
-    return coarseMs - this.#loadedMs < waitMs;
+    const isWaiting = coarseMs - (this.#idleSinceMs ?? coarseMs) < waitMs;
+    this.#servesStoredUsers = !(isWaiting || parts.isJoining?.() || this.check.isPending);
+    return !this.#servesStoredUsers;
   }
 
   /** The transient error for a request that cannot wait until the member has users. */
@@ -279,6 +284,14 @@ export class EarlyClients {
     if (error === "" && isEtcd && (users !== access.users || this.lacksUsers)) error = usersChanged;
     if (error === "") held.release();
     else held.fail(error);
+  }
+
+  /** Whether the member has applied an entry since the last call, or is receiving a snapshot. */
+  #hasAdvanced(): boolean {
+    const { appliedIndex, replication } = this.#server.replica;
+    const hasApplied = appliedIndex !== this.#appliedIndex;
+    this.#appliedIndex = appliedIndex;
+    return hasApplied || replication?.transfer !== undefined;
   }
 
   /** The only voter has applied its whole log when it stops loading. */

@@ -10,7 +10,7 @@ import { type Field, wholeSeconds, zeros } from "./field.ts";
 export function persistenceFields(server: ServerContext): Field[] {
   const { replica } = server;
   const { persistence, availability } = replica;
-  const isLoading = !availability.hasData || availability.isIndexing;
+  const isLoading = !availability.hasData || availability.isIndexing || server.access.early.lacksUsers;
   const {
     count: saves = 0,
     startedMs = 0,
@@ -80,7 +80,7 @@ function logFields({ logBytes, files, logWriteTimes: times }: Persistence): Fiel
   ];
 }
 
-/** The loaded bytes and the remaining time are estimated from the progress. As in Redis, the time is 1 until that is possible. */
+/** The loaded bytes and the remaining time are estimated from the progress of reading the files. Before and after that, the time is 1, as in Redis. */
 function loadingFields({ clock }: ServerContext, { load, loaded }: Persistence): Field[] {
   const elapsedMs = clock.monotonicMs() - load.startedMs;
   return [
@@ -88,6 +88,6 @@ function loadingFields({ clock }: ServerContext, { load, loaded }: Persistence):
     ["loading_total_bytes", load.totalBytes],
     ["loading_loaded_bytes", Math.round(load.totalBytes * loaded)],
     ["loading_loaded_perc", (loaded * 100).toFixed(2)],
-    ["loading_eta_seconds", loaded === 0 ? 1 : wholeSeconds((elapsedMs * (1 - loaded)) / loaded)],
+    ["loading_eta_seconds", loaded > 0 && loaded < 1 ? wholeSeconds((elapsedMs * (1 - loaded)) / loaded) : 1],
   ];
 }
