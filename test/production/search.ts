@@ -42,8 +42,11 @@ async function query(call: Call, worker: number, round: number): Promise<void> {
   assert.equal(Number(info.get("indexing")), 0, "a member serves during a build");
   assert.ok(Number(info.get("num_docs")) > articles / 2, "the index was evicted");
   const word = `worker${worker}round${round}`;
-  await call("HSET", `article:new${worker}`, "body", word);
-  assert.equal(fieldsOf(await call("FT.SEARCH", "articles", word)).get("total_results"), 1);
+  const key = `article:new${worker}`;
+  await call("HSET", key, "body", word);
+  const found = fieldsOf(await call("FT.SEARCH", "articles", word)).get("total_results");
+  // If the member restarts between the write and the query, the cache may evict the article meanwhile.
+  if (found !== 1) assert.deepEqual([found, await call("EXISTS", key)], [0, 0], "a query missed a write");
 }
 
 /** Returns the fields of a RESP3 map, which ioredis flattens. */
