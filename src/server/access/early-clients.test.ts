@@ -139,31 +139,40 @@ test("a login that waits for the users is disconnected after login-timeout", asy
   assert.equal(server.clients.size, 0);
 });
 
+const configuration = { members: ["n1", "n2"].map((id) => ({ id, isVoter: true })) };
+const lagging = (appliedIndex: number, commitIndex: number, more = {}) => ({
+  appliedIndex,
+  status: { configuration, commitIndex },
+  isCatchingUp: false,
+  replication: undefined,
+  ...more,
+});
 const advances = {
-  "applies entries": (step: number) => ({ appliedIndex: step }),
-  "receives a snapshot": (step: number) => ({ replication: { transfer: step > 0 ? {} : undefined } }),
+  "applies its backlog": (step: number) => lagging(step, 2 * step, { isCatchingUp: true }),
+  "reduces its lag": (step: number) => lagging(2 * step, 1_000 + step),
+  "receives a snapshot": () => lagging(0, 0, { replication: { transfer: {} } }),
 };
 
-for (const [activity, stateAt] of Object.entries(advances))
-  test(`a restarted member holds logins while it ${activity}, and serves its stored users once that stalls`, async (t) => {
+for (const [activity, advance] of Object.entries(advances))
+  test(`a restarted member holds clients while it ${activity}, but not while it only keeps pace`, async (t) => {
     const { server, clock, send, settle } = await startJoining(t);
     Object.assign(server.parts, { isJoining: () => false });
-    const status = { configuration: { members: ["n1", "n2"].map((id) => ({ id, isVoter: true })) } };
+    let step = 0;
     /** Lets twice the write timeout pass. */
-    const run = async (isAdvancing: boolean): Promise<void> => {
-      for (let ms = 100; ms <= 2 * server.settings.writeTimeoutMs; ms += 100) {
-        Object.assign(server.replica, { status }, stateAt(isAdvancing ? ms : 0));
+    const run = async (stateAt: (step: number) => object): Promise<void> => {
+      for (let ms = 0; ms < 2 * server.settings.writeTimeoutMs; ms += 100) {
+        Object.assign(server.replica, stateAt(++step));
         clock.advance(100);
       }
       await settle();
     };
-    Object.assign(server.replica, { status });
+    Object.assign(server.replica, advance(step));
     const client = await send(local, "SELECT 1");
-    await run(true);
+    await run(advance);
     assert.equal(client.text, "");
-    await run(false);
+    await run((step) => lagging(step, 1_000 + step));
     assert.equal(client.text, "+OK\r\n");
-    await run(true);
+    await run(advance);
     assert.equal((await send(local, "SELECT 1")).text, "+OK\r\n");
   });
 

@@ -76,7 +76,8 @@ export class EarlyClients {
   #isReading = false;
   /** The monotonic time since which the member has had complete data, but has come no closer to the leader's. */
   #idleSinceMs: number | undefined;
-  #appliedIndex: number | undefined;
+  /** The shortest distance to the leader's state so far, in entries. */
+  #distance = Number.POSITIVE_INFINITY;
   /** Whether the member has stopped waiting for the leader. Later progress does not hold its clients again. */
   #servesStoredUsers = false;
   /** Whether any client may still have an `EarlyLogin`. */
@@ -286,12 +287,16 @@ export class EarlyClients {
     else held.fail(error);
   }
 
-  /** Whether the member has applied an entry since the last call, or is receiving a snapshot. */
+  /**
+   * Whether the member is receiving a snapshot, or has come closer to the leader's state. Every entry of the backlog that it
+   * had at its start counts. After that, its lag must shrink, or a member that only keeps pace would never serve clients.
+   */
   #hasAdvanced(): boolean {
-    const { appliedIndex, replication } = this.#server.replica;
-    const hasApplied = appliedIndex !== this.#appliedIndex;
-    this.#appliedIndex = appliedIndex;
-    return hasApplied || replication?.transfer !== undefined;
+    const { appliedIndex = 0, isCatchingUp, replication, status } = this.#server.replica;
+    const target = isCatchingUp ? Number.MAX_SAFE_INTEGER : (status?.commitIndex ?? 0);
+    const before = this.#distance;
+    this.#distance = Math.min(before, target - appliedIndex);
+    return this.#distance < before || replication?.transfer !== undefined;
   }
 
   /** The only voter has applied its whole log when it stops loading. */
