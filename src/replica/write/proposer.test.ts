@@ -13,7 +13,7 @@ import { encodeCall } from "../caller.ts";
 import type { Consensus } from "../consensus/consensus.ts";
 import type { Origin } from "../contract.ts";
 import type { Batch } from "./batch.ts";
-import { BatchSequencer } from "./batch-sequencer.ts";
+import { BatchSequencer, inFlightBatchesMax } from "./batch-sequencer.ts";
 import { Proposer } from "./proposer.ts";
 import { decodeSessionEntry } from "./session-entry.ts";
 import type { WriteQueue } from "./write-queue.ts";
@@ -686,3 +686,20 @@ test("a leader opens a new session if it loses the old one while it appends a ba
   assert.deepEqual([next.session, next.sequence], [session + 1, 1]);
   assert.equal(node.sequencer.next, next, "it is repeated until the leader acknowledges it");
 });
+
+for (const leads of [true, false])
+  test(`a ${leads ? "leader" : "follower"} proposes no more batches while too many are in flight`, () => {
+    const node = Node.withSession();
+    node.leads = leads;
+    const batches = Array.from({ length: inFlightBatchesMax + 2 }, () => node.batch());
+    const offer = (batch: Batch): boolean => {
+      node.offer(batch);
+      node.reply(batch.sequence);
+      return batch.isProposed;
+    };
+    const [next, last] = batches.splice(inFlightBatchesMax);
+    assert.ok(batches.every(offer));
+    assert.equal(offer(next!), false);
+    node.sequencer.settled(batches[0]!);
+    assert.deepEqual([offer(next!), offer(last!)], [true, false]);
+  });
