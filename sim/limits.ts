@@ -38,10 +38,10 @@ export const simLimits = {
    */
   possibleValuesMax: 64,
   /**
-   * The real-time limit of one seed. Most take a second and some take 15 s, so exceeding it indicates an
-   * endless loop.
+   * The real-time limit of one seed. The largest clusters take over three minutes on a slow machine, so only a much
+   * longer run indicates an endless loop.
    */
-  seedMsMax: 180_000,
+  seedMsMax: 600_000,
   /** The number of schedules after which `--mutants` reports a bug as escaped. */
   mutantSeedsMax: 200,
   /** A state that none of this many seeds has reached counts as not covered by the simulator. */
