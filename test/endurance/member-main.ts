@@ -13,6 +13,8 @@ Object.assign(limits, probe.limits);
 const { dropSparePages, unusedPageBytes } = await import("./data-pages.ts");
 setFlagsFromString("--expose-gc");
 const collect: () => void = runInNewContext("gc");
+// At a script's first stack trace, V8 allocates the table of its lines. A write to a closed socket would so add over 700 KiB at a random time.
+Error.stackTraceLimit = 0;
 
 const { allocUnsafe, from } = Buffer;
 
