@@ -8,11 +8,6 @@ import type { Batch } from "./batch.ts";
 const resendMs = 150;
 /** Time after which a follower sends an interrupted batch again, since an acknowledgment may be that of an earlier copy. */
 const repeatMs = 2_000;
-/**
- * Maximum number of in-flight batches. Their clients' timeouts do not end them, and an interruption repeats them all, so
- * without a limit a slow log would fall further and further behind. It is reached only if commits take over 100 ms.
- */
-export const inFlightBatchesMax = 32;
 /** Default idle timeout of a node's session. */
 export const nodeSessionMs = 60_000;
 /**
@@ -68,9 +63,9 @@ export class BatchSequencer {
     return this.#inFlight.length === 0;
   }
 
-  /** Whether the next batch must wait until an earlier one is applied. */
-  get isFull(): boolean {
-    return this.#inFlight.length >= inFlightBatchesMax;
+  /** When the oldest in-flight batch got its first command, in monotonic ms; Infinity if there is none. */
+  get oldestMs(): number {
+    return this.#inFlight[0]?.sinceMs ?? Number.POSITIVE_INFINITY;
   }
 
   /** Whether a message to the leader is unacknowledged and not yet due to be resent. */

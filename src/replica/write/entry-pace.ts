@@ -8,14 +8,18 @@ const burstEntries = 3;
 const onlyWriterEntries = 6;
 /** The time within which a batch is normally committed, even under load, if the leader is in the same region. */
 const nearbyCommitMs = 50;
+/** The number of entries that a member proposes in the time of one commit, if commits are slow. */
+const entriesPerSlowCommit = 16;
 
 /**
  * Decides whether a member's next entry waits while its previous one is in flight. Each log collects the entries that arrive
- * during a disk write, so an entry that is proposed later may miss the next write. There are two reasons to wait nevertheless:
+ * during a disk write, so an entry that is proposed later may miss the next write. There are three reasons to wait nevertheless:
  *
  * - If no other member writes, all disks are busy with the previous entry, and the next one cannot miss a write.
  *   Waiting then lets group commit join the two groups of clients (group-commit.ts).
  * - Every entry costs messages and CPU time on all members, so a busy member collects its writes for up to `intervalMs`.
+ * - Batches stay in flight after their clients have timed out, and an interruption repeats them all. So the interval grows with
+ *   the age of the oldest one, or a slow log would fall further and further behind.
  */
 export class EntryPace {
   /** When the next entry may be proposed, in monotonic ms. The further this lies in the past, the more entries may follow it. */
@@ -30,6 +34,12 @@ export class EntryPace {
   awaitsPrevious(nowMs: number, lastIndex: LogIndex): boolean {
     const isOnlyWriter = this.#ownEntries >= onlyWriterEntries && !this.#hasOthers(lastIndex);
     return isOnlyWriter && nowMs - this.#proposedMs < nearbyCommitMs;
+  }
+
+  /** Whether the next entry should wait because commits are slow. `oldestMs` is when the oldest batch in flight was begun. */
+  awaitsBacklog(nowMs: number, oldestMs: number): boolean {
+    const ms = (nowMs - oldestMs) / entriesPerSlowCommit;
+    return ms > intervalMs && nowMs - this.#proposedMs < ms;
   }
 
   /** Returns how long the next entry should wait because the member is busy, or undefined if it is not. */

@@ -13,7 +13,7 @@ import { encodeCall } from "../caller.ts";
 import type { Consensus } from "../consensus/consensus.ts";
 import type { Origin } from "../contract.ts";
 import type { Batch } from "./batch.ts";
-import { BatchSequencer, inFlightBatchesMax } from "./batch-sequencer.ts";
+import { BatchSequencer } from "./batch-sequencer.ts";
 import { Proposer } from "./proposer.ts";
 import { decodeSessionEntry } from "./session-entry.ts";
 import type { WriteQueue } from "./write-queue.ts";
@@ -518,9 +518,9 @@ for (const role of ["follower", "leader"] as const) {
     return { node, write };
   };
 
-  test(`a ${role} that is not busy proposes each write at once, however many are in flight`, () => {
+  test(`a ${role} that is not busy proposes each write at once, while commits take up to 60 ms`, () => {
     const { node, write } = withSlowCommits();
-    for (let round = 0; round < 10; round++) {
+    for (let ms = 0; ms <= 60; ms += 12) {
       for (let i = 0; i < 3; i++) assert.ok(write().isProposed);
       node.clock.move(12);
     }
@@ -687,19 +687,14 @@ test("a leader opens a new session if it loses the old one while it appends a ba
   assert.equal(node.sequencer.next, next, "it is repeated until the leader acknowledges it");
 });
 
-for (const leads of [true, false])
-  test(`a ${leads ? "leader" : "follower"} proposes no more batches while too many are in flight`, () => {
-    const node = Node.withSession();
-    node.leads = leads;
-    const batches = Array.from({ length: inFlightBatchesMax + 2 }, () => node.batch());
-    const offer = (batch: Batch): boolean => {
-      node.offer(batch);
-      node.reply(batch.sequence);
-      return batch.isProposed;
-    };
-    const [next, last] = batches.splice(inFlightBatchesMax);
-    assert.ok(batches.every(offer));
-    assert.equal(offer(next!), false);
-    node.sequencer.settled(batches[0]!);
-    assert.deepEqual([offer(next!), offer(last!)], [true, false]);
-  });
+test("a member whose batches are not applied proposes ever fewer, and delays each by a fraction of the stall", () => {
+  const node = Node.withSession(true);
+  node.leads = node.isLogIdle = true;
+  const stallMs = 10_000;
+  for (let ms = 0; ms < stallMs; ms += 10) {
+    const batch = node.write();
+    assert.ok(batch.isProposed || node.clock.monotonicMs() - batch.sinceMs <= ms / 16, `after ${ms} ms`);
+    node.clock.move(10);
+  }
+  assert.ok(node.proposed.length < 100, `${node.proposed.length} entries`);
+});
