@@ -119,6 +119,10 @@ export class DurableReplica implements Replica {
     return this.member?.isCatchingUp ?? true;
   }
 
+  get catchUpIndex(): number | undefined {
+    return this.member?.catchUpIndex;
+  }
+
   get timeMs(): number | undefined {
     return this.member?.timeMs;
   }

@@ -56,6 +56,8 @@ const quorumCheckMs = 100;
  * empty entries until one is applied. So it recovers without clients.
  */
 export class ProgressCheck {
+  /** See `Replica.catchUpIndex`. */
+  catchUpIndex: LogIndex | undefined;
   readonly #parts: ProgressCheckParts;
   /** When the running check began; undefined between checks. */
   #sinceMs: number | undefined;
@@ -116,6 +118,7 @@ export class ProgressCheck {
   answered({ from, boot, lastIndex, heldIndex }: LogEnd): void {
     if (this.#probe === undefined || boot !== this.#parts.boot) return;
     if (from === this.#parts.consensus.leaderId) this.#probe.index ??= lastIndex;
+    this.catchUpIndex ??= this.#probe.index;
     this.#probe.held.set(from, heldIndex);
   }
 
@@ -145,6 +148,7 @@ export class ProgressCheck {
     const { term, leads, leaderId, otherVoters } = consensus;
     if (this.#probe?.term !== term) {
       const index = leads ? log.lastIndex : undefined;
+      this.catchUpIndex ??= index;
       this.#probe = {
         term,
         index,

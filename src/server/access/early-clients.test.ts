@@ -143,18 +143,19 @@ const configuration = { members: ["n1", "n2"].map((id) => ({ id, isVoter: true }
 const lagging = (appliedIndex: number, commitIndex: number, more = {}) => ({
   appliedIndex,
   status: { configuration, commitIndex },
-  isCatchingUp: false,
+  catchUpIndex: 0,
   replication: undefined,
   ...more,
 });
+const receiving = (receivedBytes: number) => ({ replication: { transfer: { receivedBytes } } });
 const advances = {
-  "applies its backlog": (step: number) => lagging(step, 2 * step, { isCatchingUp: true }),
+  "applies its backlog": (step: number) => lagging(step, 2 * step, { catchUpIndex: 1_000 }),
   "reduces its lag": (step: number) => lagging(2 * step, 1_000 + step),
-  "receives a snapshot": () => lagging(0, 0, { replication: { transfer: {} } }),
+  "receives a snapshot": (step: number) => lagging(0, 0, receiving(step)),
 };
 
 for (const [activity, advance] of Object.entries(advances))
-  test(`a restarted member holds clients while it ${activity}, but not while it only keeps pace`, async (t) => {
+  test(`a restarted member holds clients while it ${activity}, but not while it only keeps pace or retries a transfer`, async (t) => {
     const { server, clock, send, settle } = await startJoining(t);
     Object.assign(server.parts, { isJoining: () => false });
     let step = 0;
@@ -170,7 +171,7 @@ for (const [activity, advance] of Object.entries(advances))
     const client = await send(local, "SELECT 1");
     await run(advance);
     assert.equal(client.text, "");
-    await run((step) => lagging(step, 1_000 + step));
+    await run((step) => lagging(step, 1_000 + step, receiving(0)));
     assert.equal(client.text, "+OK\r\n");
     await run(advance);
     assert.equal((await send(local, "SELECT 1")).text, "+OK\r\n");

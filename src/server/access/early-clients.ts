@@ -78,7 +78,9 @@ export class EarlyClients {
   #idleSinceMs: number | undefined;
   /** The shortest distance to the leader's state so far, in entries. */
   #distance = Number.POSITIVE_INFINITY;
-  /** Whether the member has stopped waiting for the leader. Later progress does not hold its clients again. */
+  /** The largest part of a snapshot that the member has received. A transfer that keeps failing is no progress. */
+  #snapshotBytes = 0;
+  /** Whether the member has stopped waiting for the leader. Progress then no longer extends the timeout. */
   #servesStoredUsers = false;
   /** Whether any client may still have an `EarlyLogin`. */
   #hasLogins = true;
@@ -288,15 +290,18 @@ export class EarlyClients {
   }
 
   /**
-   * Whether the member is receiving a snapshot, or has come closer to the leader's state. Every entry of the backlog that it
-   * had at its start counts. After that, its lag must shrink, or a member that only keeps pace would never serve clients.
+   * Whether the member has come closer to the leader's state than ever before. Every entry of the backlog that it had at
+   * its start counts. After that, its lag must shrink, or a member that only keeps pace would never serve clients.
    */
   #hasAdvanced(): boolean {
-    const { appliedIndex = 0, isCatchingUp, replication, status } = this.#server.replica;
-    const target = isCatchingUp ? Number.MAX_SAFE_INTEGER : (status?.commitIndex ?? 0);
-    const before = this.#distance;
-    this.#distance = Math.min(before, target - appliedIndex);
-    return this.#distance < before || replication?.transfer !== undefined;
+    const { appliedIndex = 0, catchUpIndex, replication, status } = this.#server.replica;
+    const hasBacklog = catchUpIndex === undefined || appliedIndex < catchUpIndex;
+    const distance = (hasBacklog ? Number.MAX_SAFE_INTEGER : status!.commitIndex) - appliedIndex;
+    const snapshotBytes = replication?.transfer?.receivedBytes ?? 0;
+    const hasAdvanced = distance < this.#distance || snapshotBytes > this.#snapshotBytes;
+    this.#distance = Math.min(this.#distance, distance);
+    this.#snapshotBytes = Math.max(this.#snapshotBytes, snapshotBytes);
+    return hasAdvanced;
   }
 
   /** The only voter has applied its whole log when it stops loading. */
