@@ -68,7 +68,6 @@ export const slowLists: Readonly<Record<string, readonly string[]>> = {
     "test/client/bundles.",
     "test/cluster/upgrade-under-load.",
     "test/releases/handover/short.",
-    "test/releases/recorded/each-release.",
     // The package, real processes and clients, and a browser
     "test/cli/dump-log.",
     "test/cli/loading.",
@@ -113,15 +112,7 @@ export const slowLists: Readonly<Record<string, readonly string[]>> = {
     "test/runtimes/",
     "test/sentinel/",
   ],
-  cluster: [
-    "test/chaos/",
-    "test/cluster/",
-    "test/essentials/",
-    "test/names/",
-    "test/security/acknowledged-changes.",
-    "test/security/requirepass.",
-    "test/soak/",
-  ],
+  cluster: ["test/chaos/", "test/cluster/", "test/essentials/", "test/names/", "test/soak/"],
   endurance: ["test/endurance/"],
   engine: ["src/", "test/complexity.", "test/engine-memory.", "test/extremes/", "test/json/", "test/search/"],
   migration: ["test/migrate/", "test/rdb/"],
@@ -146,6 +137,13 @@ export const slowLists: Readonly<Record<string, readonly string[]>> = {
     "test/server/",
   ],
   releases: ["test/releases/", "test/scripts/old-entries.", "test/transcripts/"],
+  security: [
+    "test/security/acknowledged-changes.",
+    "test/security/outdated-users.",
+    "test/security/peer-port.",
+    "test/security/requirepass.",
+    "test/security/runtime-access.",
+  ],
   shards: ["test/shards/"],
   simulator: ["sim/"],
 };
