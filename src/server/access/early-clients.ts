@@ -76,7 +76,7 @@ export class EarlyClients {
   #isReading = false;
   /** The monotonic time since which the member has had complete data, but has come no closer to the leader's. */
   #idleSinceMs: number | undefined;
-  /** The shortest distance to the leader's state so far, in entries. */
+  /** The smallest distance that `#hasAdvanced` has measured between the applied index and its target. */
   #distance = Number.POSITIVE_INFINITY;
   /** The largest part of a snapshot that the member has received. A transfer that keeps failing is no progress. */
   #snapshotBytes = 0;

@@ -80,7 +80,10 @@ function logFields({ logBytes, files, logWriteTimes: times }: Persistence): Fiel
   ];
 }
 
-/** The loaded bytes and the remaining time are estimated from the progress of reading the files. Before and after that, the time is 1, as in Redis. */
+/**
+ * The loaded bytes and the remaining time are estimated from the progress of reading the files. Without an estimate, the time
+ * is 1, because ioredis waits that many seconds before it sends INFO again.
+ */
 function loadingFields({ clock }: ServerContext, { load, loaded }: Persistence): Field[] {
   const elapsedMs = clock.monotonicMs() - load.startedMs;
   return [
