@@ -88,7 +88,7 @@ export const selections: Readonly<Record<string, readonly Selection[]>> = {
     [
       "read-connection-5ms",
       "default ioredis, one connection, leader throughput",
-      "GET with 10 % SET, 5 ms disk, one ioredis connection",
+      "GET with 10 % SET, 5 ms disk, one connection",
       "durable Redis",
     ],
     [
