@@ -3,9 +3,13 @@ import { pathToFileURL } from "node:url";
 import { KvClient } from "../../src/client/index.ts";
 import { type Release, releaseFolder } from "../support/old-release.ts";
 
-/** Returns the client of a release, or of the working tree, for a node on 127.0.0.1. */
-export async function clientOf(release: Release | undefined, port: number): Promise<KvClient> {
-  if (release === undefined) return new KvClient(`127.0.0.1:${port}`);
+/** Returns the client of a release, or of the working tree, for a local node. */
+export async function clientOf(
+  release: Release | undefined,
+  port: number,
+  host = "127.0.0.1",
+): Promise<KvClient> {
+  if (release === undefined) return new KvClient(`${host}:${port}`);
   const released = await import(pathToFileURL(join(releaseFolder(release), "dist/src/client/index.js")).href);
-  return new released.KvClient(`127.0.0.1:${port}`);
+  return new released.KvClient(`${host}:${port}`);
 }

@@ -13,6 +13,7 @@ import { ShardedProcesses } from "../../support/sharded-processes.ts";
 import { outputOf } from "../../support/sharded-tools.ts";
 import { TemporaryFolder } from "../../support/temporary-folder.ts";
 import { until } from "../../support/until.ts";
+import { checkApplication, createApplication, finishJobs } from "./application.ts";
 
 /** Hash tags in the first, second and last quarter of the slots. */
 const tags = ["{b}", "{c}", "{a}"];
@@ -97,6 +98,7 @@ async function checkRestore(
   await copy.startMachine("n1", shards, reader).sees(/serves on/);
   await using client = new KvClient(formatAddress(copy.addressOf()));
   await checkData(client, rounds);
+  await checkApplication(copy.addressOf(), shards);
 }
 
 /** Declares a test that upgrades a cluster under a hold, and returns to the previous release. */
@@ -121,6 +123,7 @@ export function testRollback(shards: number): void {
       if (shards > 0) await cluster.untilServing(shards);
       await using client = new KvClient(addresses.map(formatAddress), { timeout: 120_000 });
       await using load = new Load(client);
+      await createApplication(cluster.addressOf(), shards);
 
       const restart = async (
         id: string,
@@ -138,6 +141,7 @@ export function testRollback(shards: number): void {
             500,
           );
         });
+        await checkApplication(cluster.addressOf(id), shards);
       };
       const status = async () => JSON.parse(outputOf(await cluster.run("status", "--json")));
 
@@ -196,6 +200,7 @@ export function testRollback(shards: number): void {
           await cluster.until(() => machine.stderr.split(upgraded).length > Math.max(1, shards));
         await load.progress();
         await checkData(client, load.rounds);
+        await finishJobs(cluster.addressOf());
       });
     },
   );
