@@ -112,12 +112,12 @@ export function boundsAtRest(nodes: number): Bounds {
     "Changes.listeners": 2,
     "ObservedEngine.onCommand": any,
 
-    // Totals since the start, settings, and sums that are reset before their next use.
+    // Totals and maxima since the start, settings, and sums that are reset before their next use.
     ...each(
       "Stats UserUsage Histogram.count Rate.lastCount Pauses.longCount Snapshotter.saves Repair.count",
       any,
     ),
-    "DiskSpeed.delays": any,
+    ...each("DiskSpeed.delays EarlyClients.snapshotBytes", any),
     ...each(
       "Wal.appendedBytes LagHistory.first Holder.lateCount MemoryLimit AccessControl.loadedChangeCount",
       any,
