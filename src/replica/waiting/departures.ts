@@ -91,10 +91,18 @@ export class Departures {
 
   /** Repeats a removal that has failed or was incomplete. A doubt only matters to later writes, which repeat it. */
   tick(): void {
-    // A batch references all its clients with their buffers, so only its outcome is kept.
-    if (this.#batch instanceof Batch && this.#batch.isDone)
+    if (this.#batch instanceof Batch && this.#batch.isDone) {
+      if (this.#batch.replies === "failed") this.#forgetEnded();
+      // A batch references all its clients with their buffers, so only its outcome is kept.
       this.#batch = { isProposed: this.#batch.isProposed, isDone: true };
+    }
     if (this.#ids.size > 0 && this.#batch?.isDone !== false) this.report();
+  }
+
+  /** A report that has timed out may still be applied. On a slow log, its repetitions would time out too, and keep the log slow. */
+  #forgetEnded(): void {
+    const { waiters } = this.#parts.engine;
+    for (const id of this.#ids) if (waiters.find(id) === undefined) this.#ids.delete(id);
   }
 
   #write(words: readonly CallArgument[], onApplied: () => void): void {
