@@ -27,7 +27,9 @@ export async function createApplication({ host, port }: Address, shards: number)
 export async function checkApplication(address: Address, shards: number): Promise<void> {
   await using client = connect(address);
   await assert.rejects(client.get("other"), /NOPERM/);
+  await assert.rejects(client.call("KEYS", "*"), /NOPERM/);
   assert.equal(await client.jobs(queue).size(), recipients.length);
+  assert.match(String(await client.call("XPENDING", queue, group)), /^1,.*,dead,1$/);
   if (shards > 0) return;
   const found = (await client.call("FT.SEARCH", "items", "lamp")) as Map<string, unknown>;
   assert.equal(found.get("total_results"), 25);
