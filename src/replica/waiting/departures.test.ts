@@ -37,8 +37,14 @@ test("a report that has timed out is repeated only for the waiters that still ex
   timeOut();
   clients.engine.run("KVORUM", "UNBLOCK", "GONE", String(first));
   timeOut();
-  clients.engine.run("KVORUM", "UNBLOCK", "GONE", String(second));
-  timeOut();
   assert.deepEqual(reports, [`${first} ${second}`, `${first} ${second}`, `${second}`]);
+
+  // A client's write starts the next report before the tick.
+  clients.engine.run("KVORUM", "UNBLOCK", "GONE", String(second));
+  queue.failAll(unknownInTime, unknownInTime);
+  departures.report();
+  departures.tick();
+  assert.equal(departures.has(second!), false);
+  timeOut();
   assert.ok(queue.isIdle);
 });

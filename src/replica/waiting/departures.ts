@@ -34,6 +34,8 @@ export class Departures {
   #batch: Pick<Batch, "isProposed" | "isDone"> | undefined;
   #unreported: number[] = [];
   #capacity = 0;
+  /** Whether a report has failed since the last tick. */
+  #hasFailed = false;
 
   constructor(parts: DeparturesParts) {
     this.#parts = parts;
@@ -91,23 +93,28 @@ export class Departures {
 
   /** Repeats a removal that has failed or was incomplete. A doubt only matters to later writes, which repeat it. */
   tick(): void {
-    if (this.#batch instanceof Batch && this.#batch.isDone) {
-      if (this.#batch.replies === "failed") this.#forgetEnded();
-      // A batch references all its clients with their buffers, so only its outcome is kept.
+    if (this.#hasFailed) this.#forgetEnded();
+    // A batch references all its clients with their buffers, so only its outcome is kept.
+    if (this.#batch instanceof Batch && this.#batch.isDone)
       this.#batch = { isProposed: this.#batch.isProposed, isDone: true };
-    }
     if (this.#ids.size > 0 && this.#batch?.isDone !== false) this.report();
   }
 
-  /** A report that has timed out may still be applied. On a slow log, its repetitions would time out too, and keep the log slow. */
+  /**
+   * Drops the IDs of waiters that no longer exist. A report that has timed out may have been applied, and repeating it
+   * would keep a slow log slow. Only `tick` calls this, because no tick runs while the engine's state is replaced.
+   */
   #forgetEnded(): void {
     const { waiters } = this.#parts.engine;
     for (const id of this.#ids) if (waiters.find(id) === undefined) this.#ids.delete(id);
+    this.#unreported = this.#unreported.filter((id) => this.#ids.has(id));
+    this.#hasFailed = false;
   }
 
   #write(words: readonly CallArgument[], onApplied: () => void): void {
     new Call(this.#parts.urgent, encodeCall(words), {}, (reply) => {
-      if (!(reply instanceof ReplyError)) onApplied();
+      if (reply instanceof ReplyError) this.#hasFailed = true;
+      else onApplied();
     }).submit();
   }
 }
