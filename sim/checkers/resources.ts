@@ -59,7 +59,8 @@ export function boundsAtRest(nodes: number): Bounds {
     // Each arena may have used every page number. `arenaBytes` and `tableBytes` measure the pages that they still hold.
     ...each("Arena PagePool.users BorrowedPages.users", any),
     "tables.settings": any,
-    tableBytes: 2 * nodeBytesMax,
+    // The remaining rows may lie in two leaves and their parent, because only small leaves are merged.
+    tableBytes: 3 * nodeBytesMax,
     "tables.scriptTime": 1,
     "tables.scriptGrowth": 1 + limits.databases,
     // What a cluster keeps from engine version 7: the revision of its upgrade, and the scripts that were aborted.
@@ -99,6 +100,8 @@ export function boundsAtRest(nodes: number): Bounds {
     "ReplicatedCounts.views": 256,
     // The last batch of each member that has written in this term.
     "MembershipChanges.lastForwarded": nodes,
+    // A deposed leader keeps the two entries that it could not log until its next term.
+    "Outages.downtimeEntries": 2,
     // A leader also keeps its uncommitted entries in such a ring. The checker of bounds allows 1,000 of them.
     ...each("Inflights.indexes Inflights.sizes", 2 * Math.max(limits.inflightMessagesMax, 1_000)),
 
