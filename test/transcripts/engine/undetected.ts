@@ -20,6 +20,8 @@ export const undetected: Readonly<Record<string, string>> = {
   "engine/indexes/build.ts: largeSteps = 1000000": onlyIndexing,
   "engine/indexes/indexes.ts: stepsPerMark = 20000": onlyIndexing,
   "engine/indexes/indexes.ts: stepsPerWrittenByte = 1000": onlyIndexing,
+  "engine/indexes/views.ts: this.#charge(view, 2 * entryBytes + recordBytes + bytesOfCopy(keyspace, handle)) = 2":
+    "It estimates the memory of a running query, which is not replicated.",
   "engine/scripts/pubsub-commands.ts: state.budget.charge(stepsPerMessage + 2 * args.to) = 2":
     "It counts toward `limits.transactionWriteWorkMax`, which a script reaches only with gigabytes of messages.",
   "lua/library/load.ts: spendExtra(budget.rules.hasCalibratedCosts ? 60 * length : 20 * Math.max(length - 5 * textLength, 0)) (2) = 20":
