@@ -17,6 +17,7 @@ export const undetected: Readonly<Record<string, string>> = {
   "engine/indexes/search-index.ts: stepsPerKey = 250": onlyIndexing,
   "engine/indexes/search-index.ts: stepsPerToken = 700": onlyIndexing,
   "engine/indexes/search-index.ts: stepsPerFailure = 5000": onlyIndexing,
+  "engine/indexes/content.ts: stepsPerErasedEntry = 200": onlyIndexing,
   "engine/indexes/build.ts: largeSteps = 1000000": onlyIndexing,
   "engine/indexes/indexes.ts: stepsPerMark = 20000": onlyIndexing,
   "engine/indexes/indexes.ts: stepsPerWrittenByte = 1000": onlyIndexing,
