@@ -95,3 +95,15 @@ test("a cached reply equals the original reply in either protocol", async () => 
     { numRuns: 500 },
   );
 });
+
+test("the buffer of a large reply is reused, unless no session could store that reply", () => {
+  const kept = new KeptReplyWriter();
+  const bufferOf = (bytes: number): Buffer => {
+    kept.bulk(Buffer.alloc(bytes), 0, bytes);
+    const { buffer } = kept;
+    kept.clear();
+    return buffer;
+  };
+  assert.equal(new Set([900_000, 900_000].map(bufferOf)).size, 1);
+  assert.equal(new Set([2_000_000, 2_000_000].map(bufferOf)).size, 2);
+});

@@ -29,15 +29,14 @@ export class KeptReplyWriter extends ReplyWriter {
     this.raw(noArray);
   }
 
-  /** Resets the writer for the next reply, and releases its buffer if it has grown large. */
+  /** Resets the writer for the next reply. */
   clear(): void {
     this.overflowed = false;
     this.caller = undefined;
     this.observer.hasExceededBudget = false;
     this.hits = 0;
     this.misses = 0;
-    if (this.buffer.length > bufferKeptMax) this.flush(() => true);
-    else this.truncate(0);
+    this.truncate(0);
   }
 }
 
@@ -83,6 +82,4 @@ const bulkKind = 36;
 /** Integers with fewer characters than this can be parsed as a double without losing precision. */
 const exactDigits = 16;
 const verbatimKind = 61;
-/** Maximum buffer size in bytes that is retained for reuse. Most replies are short. */
-const bufferKeptMax = 65_536;
 const noArray: Buffer = Buffer.from("*-1\r\n", "latin1");
