@@ -134,6 +134,8 @@ test("a member with a new requirepass serves nobody until it has reached a leade
   assert.equal(await client.call("AUTH", "new"), "OK");
   assert.match(String(await client.call("INFO")), /loading:0/);
   cluster.start("n2");
+  // A read waits only for the short write timeout, and the start of a process can take longer.
+  await cluster.logs("n1", /requirepass .* is now the password/);
   for (const id of ["n1", "n2"]) assert.deepEqual(await accepted(cluster, id, "", "new"), ["new"]);
 });
 
