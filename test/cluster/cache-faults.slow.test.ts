@@ -36,3 +36,15 @@ test("a full cache does not answer OOM during faults", { timeout: 60_000 }, asyn
     assert.match(String(reply), /^-CLUSTERDOWN/);
   });
 });
+
+test("a cache executes scripts with large arguments at a write quorum above the majority", async () => {
+  await using cluster = await Cluster.startWith(cacheOf("4mb"), ...ids);
+  for (const id of ids) await cluster.call(id, "SADD", "ready", id);
+  const script = ["EVAL", "#!lua\nreturn redis.call('SET', KEYS[1], ARGV[1], 'EX', 1000)", "1", "key", value];
+  for (const id of ids) {
+    using client = await cluster.client(id);
+    assert.equal(await client.call(...script), "OK");
+    for (const command of [["MULTI"], script, script]) await client.call(...command);
+    assert.deepEqual(await client.call("EXEC"), ["OK", "OK"]);
+  }
+});

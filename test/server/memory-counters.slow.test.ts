@@ -240,7 +240,10 @@ test("eviction counts the writes and evictions in flight, and a member's writes 
   assert.ok(availableBytes < surplusBytes, `${availableBytes} bytes are free`);
 
   // No time passes from here on, so everything stays in flight.
-  while (!evictor.isBehind) assert.ok(evictor.admits(100, true) && queue.pendingWriteBytes < 2 * windowBytes);
+  while (!evictor.isBehind) {
+    assert.ok(evictor.admits(100, true) && queue.pendingWriteBytes < 2 * windowBytes);
+    evictor.endRequest(false);
+  }
   const { pendingWriteBytes, evictingBytes } = queue;
   assert.ok(
     pendingWriteBytes > windowBytes && pendingWriteBytes < 1.25 * windowBytes,

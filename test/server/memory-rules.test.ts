@@ -291,7 +291,11 @@ test("the estimates for pending writes start again once those are applied", asyn
 
 test("a cache marks its pending writes at half a window, and refuses a write only if nothing can be evicted", async () => {
   const { evictor, eviction, budget, usage, submitted, answer } = await startCache(-1e6, true);
-  const admit = (bytes: number): string => `${evictor.admits(bytes - 16, true)} ${submitted()}`;
+  const admit = (bytes: number): string => {
+    const isAdmitted = evictor.admits(bytes - 16, true);
+    evictor.endRequest(false);
+    return `${isAdmitted} ${submitted()}`;
+  };
   assert.deepEqual([admit(50_000), admit(20), evictor.isBehind], ["true ", "true used", false]);
   usage.excess = 1;
   assert.equal(admit(30_000), "true ALLKEYS 75021");
@@ -304,6 +308,18 @@ test("a cache marks its pending writes at half a window, and refuses a write onl
   budget.measure = () => ({ ...measure(), historyBytes: 3e6, storeBytes: limit + 4e6 });
   budget.overdueChanges = () => [{ db: 0, revision: 1 }];
   assert.equal(admit(60_000).slice(0, 12), "false forget");
+});
+
+test("a request causes no marker for its own bytes, but fills the window and evicts for them", async () => {
+  const { evictor, usage, submitted } = await startCache(-1e6, true);
+  for (const _ of [1, 2, 3]) {
+    for (const _ of [1, 2]) assert.ok(evictor.admits(60_000, true));
+    evictor.endRequest(true);
+    assert.deepEqual([evictor.isBehind, submitted()], [true, ""]);
+  }
+  usage.excess = -10_000;
+  for (const _ of [1, 2, 3]) assert.ok(evictor.admits(60_000, true));
+  assert.match(submitted(), /^ALLKEYS/);
 });
 
 test("a cache counts the bytes of a request only until it is submitted, queued or refused", async () => {

@@ -58,7 +58,7 @@ export class Evictor {
   readonly #held: WaitList;
   /** Bytes of writes that can still be admitted before memory use is recomputed. */
   #creditBytes = 0;
-  /** Bytes that were admitted since the last `endRequest`. */
+  /** Bytes that were admitted since the last `endRequest`. They are not submitted yet, so no marker covers them. */
   #requestBytes = 0;
   /** Bytes still to be evicted after the limit was lowered. Writes do not wait for this backlog. */
   #backlogBytes = 0;
@@ -143,7 +143,6 @@ export class Evictor {
    */
   admits(requestBytes: number, isBounded: boolean): boolean {
     const bytes = requestBytes + recordOverheadBytes;
-    const queue = this.#queue;
     if (!isBounded) this.#growthTicks = growthTicksMax;
     if (bytes > this.#creditBytes || (!isBounded && this.#isFarOver())) {
       this.#evictForWrites();
@@ -156,7 +155,6 @@ export class Evictor {
     }
     this.#creditBytes -= bytes;
     this.#requestBytes += bytes;
-    queue.unmarkedBytes += bytes;
     return true;
   }
 
@@ -166,10 +164,8 @@ export class Evictor {
    * markers, and each marker's log entry another retry.
    */
   endRequest(isDelayed: boolean): void {
-    if (isDelayed) {
-      this.#creditBytes += this.#requestBytes;
-      this.#queue.unmarkedBytes = Math.max(0, this.#queue.unmarkedBytes - this.#requestBytes);
-    }
+    if (isDelayed) this.#creditBytes += this.#requestBytes;
+    else this.#queue.unmarkedBytes += this.#requestBytes;
     this.#requestBytes = 0;
   }
 
@@ -287,6 +283,11 @@ export class Evictor {
     return (this.#budget.limitBytes * limits.cacheWritesShare) / Math.max(2, this.#members);
   }
 
+  /** Bytes of the admitted writes that are not known to be applied. */
+  #pendingBytes(): number {
+    return this.#queue.pendingWriteBytes + this.#requestBytes;
+  }
+
   #isFarOver(): boolean {
     return this.#overBytes() > this.#backlogBytes + this.#windowBytes();
   }
@@ -295,8 +296,8 @@ export class Evictor {
   #evictForWrites(): void {
     this.#budget.reclaim("headroomBytes");
     this.#trimHistory();
-    const { pendingWriteBytes, evictingBytes } = this.#queue;
-    const deficitBytes = this.#overBytes() + Math.min(pendingWriteBytes, this.#windowBytes()) - evictingBytes;
+    const pendingBytes = Math.min(this.#pendingBytes(), this.#windowBytes());
+    const deficitBytes = this.#overBytes() + pendingBytes - this.#queue.evictingBytes;
     const freedBytes = deficitBytes > 0 ? this.#evict(deficitBytes) : 0;
     // While memory is over the limit, new writes may use half of the freed bytes.
     this.#creditBytes = Math.min(
@@ -342,7 +343,7 @@ export class Evictor {
     const queue = this.#queue;
     if (queue.unmarkedBytes > this.#windowBytes() / 2) queue.report(Buffer.alloc(0));
     const isEvicting = this.#isFarOver() && (!this.#isExhausted || queue.isWaiting);
-    const isBehind = queue.isFull || queue.pendingWriteBytes + nextBytes > this.#windowBytes() || isEvicting;
+    const isBehind = queue.isFull || this.#pendingBytes() + nextBytes > this.#windowBytes() || isEvicting;
     // While the log is failing, let writes proceed so that clients get its error.
     if (isBehind && queue.outcome === "applied") this.isBehind = true;
     else this.#release();
