@@ -310,7 +310,7 @@ test("a cache marks its pending writes at half a window, and refuses a write onl
   assert.equal(admit(60_000).slice(0, 12), "false forget");
 });
 
-test("a request causes no marker for its own bytes, but fills the window and evicts for them", async () => {
+test("a request that is not submitted yet causes no marker, but fills the window and evicts keys", async () => {
   const { evictor, usage, submitted } = await startCache(-1e6, true);
   for (const _ of [1, 2, 3]) {
     for (const _ of [1, 2]) assert.ok(evictor.admits(60_000, true));
@@ -318,8 +318,23 @@ test("a request causes no marker for its own bytes, but fills the window and evi
     assert.deepEqual([evictor.isBehind, submitted()], [true, ""]);
   }
   usage.excess = -10_000;
-  for (const _ of [1, 2, 3]) assert.ok(evictor.admits(60_000, true));
+  for (const _ of [1, 2]) assert.ok(evictor.admits(60_000, true));
+  evictor.endRequest(true);
   assert.match(submitted(), /^ALLKEYS/);
+});
+
+test("a delayed request returns its credit, up to a quarter of the window", async () => {
+  const { evictor, usage, submitted } = await startCache(-1e6, true);
+  for (const _ of [1, 2]) assert.ok(evictor.admits(60_000, true));
+  evictor.endRequest(true);
+  assert.equal(submitted(), "");
+  usage.excess = 1;
+  const evicts = (): boolean => {
+    assert.ok(evictor.admits(20_000, true));
+    evictor.endRequest(false);
+    return submitted() !== "";
+  };
+  assert.deepEqual([evicts(), evicts()], [false, true]);
 });
 
 test("a cache counts the bytes of a request only until it is submitted, queued or refused", async () => {

@@ -160,11 +160,11 @@ export class Evictor {
 
   /**
    * Must be called at the end of each request that may have reached `admits`, whether it was submitted, queued or
-   * refused. One that `isDelayed` will be admitted again, so its bytes are released. Otherwise its retries would cause
-   * markers, and each marker's log entry another retry.
+   * refused. Counts its bytes as pending writes, unless it `isDelayed` and will be admitted again. Counting retries
+   * would cause markers, and each marker's log entry another retry.
    */
   endRequest(isDelayed: boolean): void {
-    if (isDelayed) this.#creditBytes += this.#requestBytes;
+    if (isDelayed) this.#setCredit(this.#creditBytes + this.#requestBytes);
     else this.#queue.unmarkedBytes += this.#requestBytes;
     this.#requestBytes = 0;
   }
@@ -300,10 +300,11 @@ export class Evictor {
     const deficitBytes = this.#overBytes() + pendingBytes - this.#queue.evictingBytes;
     const freedBytes = deficitBytes > 0 ? this.#evict(deficitBytes) : 0;
     // While memory is over the limit, new writes may use half of the freed bytes.
-    this.#creditBytes = Math.min(
-      Math.max(freedBytes - deficitBytes, freedBytes / 2),
-      this.#windowBytes() / 4,
-    );
+    this.#setCredit(Math.max(freedBytes - deficitBytes, freedBytes / 2));
+  }
+
+  #setCredit(bytes: number): void {
+    this.#creditBytes = Math.min(bytes, this.#windowBytes() / 4);
   }
 
   /**
