@@ -209,7 +209,10 @@ export class SimRun {
     using _slices = sliceEtcdRequests();
     using _queries = this.#queries.observe();
     using readGroups = new ReadGroupCounter();
-    observeReached((point) => this.#reached.count(point));
+    observeReached((point) => {
+      this.#reached.count(point);
+      if (point === "transfer-abandoned") this.#watch.raftObserver.succession.abandoned();
+    });
     using greedy = this.#leaksSessions
       ? new GreedyClient(
           this.#seed,

@@ -234,6 +234,19 @@ test("who hands over takes nothing new, and gives up in time", () => {
   );
 });
 
+test("a transfer that starts in the step in which another timed out has its own deadline", () => {
+  const checker = new Succession(3_000);
+  const process = {};
+  const handsOver = (atMs: number): void =>
+    checker.handsOver(process, { node: "n1", term: 4, to: "n2", lastIndex: 9, atMs });
+  handsOver(0);
+  checker.abandoned();
+  for (const atMs of [2_800, 4_000, 5_000, 5_800]) handsOver(atMs);
+  assert.deepEqual(checker.finish(), []);
+  for (const atMs of [6_000, 6_100, 6_200]) handsOver(atMs);
+  assert.match(checker.finish()[0]!.text, /has not given up after 3000 ms/);
+});
+
 test("a member that is asked to campaign has all entries", () => {
   const checker = new Succession(3_000);
   checker.sentTimeoutNow({ node: "n1", to: "n2", lastIndex: 9 }, 9);

@@ -29,7 +29,7 @@ export class Succession implements Checker {
   readonly name = "succession";
   readonly #violations: Violations = new Violations(this.name);
   readonly #mostMs: number;
-  readonly #handOvers: WeakMap<object, HandOver> = new WeakMap();
+  #handOvers: WeakMap<object, HandOver> = new WeakMap();
 
   /** `mostMs` is how long a transfer may take, on the leader's clock. */
   constructor(mostMs: number) {
@@ -54,6 +54,14 @@ export class Succession implements Checker {
   /** Records that the leader has no transfer in progress. */
   leadsOn(process: object): void {
     this.#handOvers.delete(process);
+  }
+
+  /**
+   * Records that some leader has given up its transfer. It may start the next one in the same step, so that
+   * `leadsOn` is not called between the two.
+   */
+  abandoned(): void {
+    this.#handOvers = new WeakMap();
   }
 
   /** Checks a leader that tells the target to campaign. `match` is the target's match index. */
