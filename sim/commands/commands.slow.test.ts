@@ -8,10 +8,11 @@ const pool = new SeedPool(1);
 after(() => pool.close());
 
 for (const shards of [1, 2])
-  test(`each command gets the reply of a single node, once and in order, with ${shards} shards`, async () => {
+  test(`each command gets the reply of a single node, once and in order, with ${shards} shards`, async (t) => {
     const options = { shards, commands: 30 };
-    for (let seed = 1; seed <= testSize(1, 100); seed++) {
-      const result = await pool.run(seed, options);
-      assert.equal(result.violations.length, 0, describeFailure(result, options));
-    }
+    for (let seed = 1; seed <= testSize(1, 100); seed++)
+      await t.test(`seed ${seed}`, async () => {
+        const result = await pool.run(seed, options);
+        assert.equal(result.violations.length, 0, describeFailure(result, options));
+      });
   });

@@ -15,11 +15,12 @@ const clusters: Readonly<Record<string, RunOptions>> = {
 };
 
 for (const [name, options] of Object.entries(clusters))
-  test(`health reports are true and requests time out under long faults, with ${name}`, async () => {
-    for (let seed = 1; seed <= testSize(1, 20); seed++) {
-      const result = await pool.run(seed, options);
-      assert.equal(result.violations.length, 0, describeFailure(result, options));
-    }
+  test(`health reports are true and requests time out under long faults, with ${name}`, async (t) => {
+    for (let seed = 1; seed <= testSize(1, 20); seed++)
+      await t.test(`seed ${seed}`, async () => {
+        const result = await pool.run(seed, options);
+        assert.equal(result.violations.length, 0, describeFailure(result, options));
+      });
   });
 
 test("a read that follows a held write keeps the deadline of its pipeline", async () => {

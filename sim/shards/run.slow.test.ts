@@ -29,7 +29,7 @@ test("a run checks queries, and then splits", async () => {
   assert.ok(counts.has("query-repeated") && counts.has("split released"), result.faults.join("; "));
 });
 
-test("splits keep every guarantee with each kind of fault at each step", async () => {
+test("splits keep every guarantee with each kind of fault at each step", async (t) => {
   const fullRuns = testSize(1, 60);
   const totals = new Totals(aimedFaultNames);
   for (let seed = 1; seed <= fullRuns || totals.neverReached.length > 0; seed++) {
@@ -37,9 +37,11 @@ test("splits keep every guarantee with each kind of fault at each step", async (
     // Later runs aim at the remaining combinations. A founder can only rejoin a shard of several members.
     const options =
       seed <= fullRuns ? { shards: 4 } : { shards: 3, voters: 3, clients: 2, aims: totals.neverReached };
-    const result = await pool.run(seed, options);
-    assert.equal(result.violations.length, 0, describeFailure(result, options));
-    totals.add(result);
+    await t.test(`seed ${seed}`, async () => {
+      const result = await pool.run(seed, options);
+      totals.add(result);
+      assert.equal(result.violations.length, 0, describeFailure(result, options));
+    });
   }
   // A run in which clients get no replies cannot find bugs.
   assert.ok(totals.median >= 100, `a median of ${totals.median} acknowledged operations`);

@@ -9,6 +9,8 @@ import { until } from "../support/until.ts";
 type Line = readonly RequestArgument[];
 
 const totalBytes = testSize(300e6, 3e9);
+/** Deleted collections are freed in the background, which takes longer the more there are. */
+const purgeMsMax = testSize(10_000, 60_000);
 const elements = Array.from({ length: 500 }, (_, i) => `${i}`.padEnd(200, "e"));
 const string = (bytes: number): Line => ["SET", "first", Buffer.alloc(bytes)];
 
@@ -27,7 +29,7 @@ async function check(first: Line, remove: (key: string) => Line, isPurged: boole
     // The newest values stay, so the allocator cannot simply shrink its heap.
     await client.pipeline(keys.slice(0, 0.9 * length).map(remove));
     if (isPurged) await client.call("MEMORY", "PURGE");
-    const deadlineMs = performance.now() + (isPurged ? 10_000 : 60_000);
+    const deadlineMs = performance.now() + (isPurged ? purgeMsMax : 60_000);
     await until(() => {
       const keptBytes = node.residentBytes - emptyBytes;
       assert.ok(performance.now() < deadlineMs, `${keptBytes} of ${grownBytes} bytes are still resident`);

@@ -15,7 +15,7 @@ test("a seed with supervisors always has the same trace", async () => {
   assert.deepEqual(await pool.run(1, options), await pool.run(1, options));
 });
 
-test("the controller and the supervisors complete and cancel every kind of operation with faults at every step", async () => {
+test("the controller and the supervisors complete and cancel every kind of operation with faults at every step", async (t) => {
   const runs = testSize(1, 40);
   // The usual size requires one fault at each step, of each kind in turn.
   const optional = stepFaultNames.filter((_, at) => (at + Math.floor(at / 3)) % testSize(3, 1) !== 0);
@@ -27,9 +27,11 @@ test("the controller and the supervisors complete and cancel every kind of opera
     const aims = totals.neverReached.filter((name) => stepFaultNames.includes(name));
     const size = seed <= runs ? { clients: seed % 4 === 1 ? 8 : 1 } : { clients: 1, voters: 3, aims };
     const options = { operations: 9, ...size };
-    const result = await pool.run(seed, options);
-    assert.equal(result.violations.length, 0, describeFailure(result, options));
-    totals.add(result);
+    await t.test(`seed ${seed}`, async () => {
+      const result = await pool.run(seed, options);
+      totals.add(result);
+      assert.equal(result.violations.length, 0, describeFailure(result, options));
+    });
   }
   assert.ok(totals.median >= 100, `a median of ${totals.median} acknowledged operations`);
 });

@@ -8,10 +8,11 @@ import { failovers } from "./failovers.ts";
 const pool = new SeedPool(1);
 after(() => pool.close());
 
-test("forwarded commands are executed once, in order and without errors in each kind of failover", async () => {
+test("forwarded commands are executed once, in order and without errors in each kind of failover", async (t) => {
   const options = { shards: 2, failovers: failovers.length };
-  for (let seed = 1; seed <= testSize(1, 40); seed++) {
-    const result = await pool.run(seed, options);
-    assert.equal(result.violations.length, 0, describeFailure(result, options));
-  }
+  for (let seed = 1; seed <= testSize(1, 40); seed++)
+    await t.test(`seed ${seed}`, async () => {
+      const result = await pool.run(seed, options);
+      assert.equal(result.violations.length, 0, describeFailure(result, options));
+    });
 });
