@@ -20,6 +20,8 @@ export class TimeObserver {
   readonly #checkers: Map<number, TrueTime> = new Map();
   /** Since when each leader has been able to write, and its applied index at the last sample. */
   readonly #serving: WeakMap<Member, { readonly sinceMs: number; readonly index: number }> = new WeakMap();
+  /** The last term in which each member has counted a downtime. */
+  readonly #downtimeTerms: WeakMap<Member, number> = new WeakMap();
   #sampledMs = 0;
 
   constructor(world: SimWorld, nodes: readonly TimedNode[]) {
@@ -30,6 +32,8 @@ export class TimeObserver {
   /** Must be called after each event. */
   look(): void {
     const { nowMs } = this.#world.scheduler;
+    for (const { member } of this.#nodes)
+      if (member !== undefined && member.countedDowntimeMs > 0) this.#reportDowntime(member, nowMs);
     if (nowMs < this.#sampledMs + sampleIntervalMs) return;
     this.#sampledMs = nowMs;
     for (const { machine, member } of this.#nodes) {
@@ -41,6 +45,18 @@ export class TimeObserver {
     }
   }
 
+  /** Reports a downtime at once, because the leader that counted it may fail before its next sample. */
+  #reportDowntime(member: Member, trueMs: number): void {
+    const { term } = member.consensus;
+    if (this.#downtimeTerms.get(member) === term) return;
+    this.#downtimeTerms.set(member, term);
+    this.#checkerOf(member).countedDowntime(term, this.#clockErrors(trueMs));
+  }
+
+  #checkerOf(member: Member): TrueTime {
+    return this.#checkers.getOrInsertComputed(member.store.shard.ownership.ticket, () => new TrueTime());
+  }
+
   #sample(machine: TimedNode["machine"], member: Member, trueMs: number): void {
     const { consensus, deadlines, appliedIndex: index } = member;
     const { term, lastIndex, successor } = member.status;
@@ -48,9 +64,7 @@ export class TimeObserver {
     const mayWrite = successor === undefined && consensus.roster.quorumSilentMs === 0;
     const sinceMs = mayWrite ? Math.max(before?.sinceMs ?? trueMs, machine.resumedMs) : trueMs;
     this.#serving.set(member, { sinceMs, index });
-    const { ticket } = member.store.shard.ownership;
-    if (!this.#checkers.has(ticket)) this.#checkers.set(ticket, new TrueTime());
-    this.#checkers.get(ticket)!.sampled({
+    this.#checkerOf(member).sampled({
       node: machine.id,
       term,
       trueMs,
@@ -61,7 +75,6 @@ export class TimeObserver {
       deadlineMs: Math.min(deadlines.earliestDeadline, deadlines.waiters.earliest),
       hasTtls: deadlines.hasTtls,
       isSoleVoter: consensus.isAlone,
-      hasCountedDowntime: member.countedDowntimeMs > 0,
       servingMs: trueMs - sinceMs,
       isIdle: before?.index === lastIndex,
       clocks: this.#clockErrors(trueMs),

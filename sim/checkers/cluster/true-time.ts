@@ -42,8 +42,6 @@ export interface TimeSample {
   readonly deadlineMs: number;
   readonly hasTtls: boolean;
   readonly isSoleVoter: boolean;
-  /** Whether the leader has added a downtime of all members to cluster time. */
-  readonly hasCountedDowntime: boolean;
   /** For how long the leader has been able to write without interruption. */
   readonly servingMs: number;
   /** Whether the leader has applied its whole log, so that neither a disk nor the network delays anything. */
@@ -61,9 +59,11 @@ export class TrueTime implements Checker {
   readonly #violations: Violations = new Violations(this.name);
   readonly #brokenRules: Set<string> = new Set();
   #term = 0;
-  /** The value of `#fastestSince` at the start of this term, until its leader has counted a downtime. */
-  #beforeDowntime: { readonly fastestSince: TimeSample | undefined } | undefined;
-  /** The true time until which the leader of that term may leave deadlines unprocessed. */
+  /** The last term whose leader has counted a downtime. It may have no sample. */
+  #downtimeTerm = 0;
+  /** The value of `#fastestSince` at the start of this term. */
+  #fastestBeforeTerm: TimeSample | undefined;
+  /** The true time until which the leader of this term may leave deadlines unprocessed. */
   #waitsUntilMs = 0;
   /** The samples since which cluster time has been slowest in this term, and fastest in all terms. */
   #slowestSince: TimeSample | undefined;
@@ -74,12 +74,27 @@ export class TrueTime implements Checker {
   #lastWithTtls: TimeSample | undefined;
 
   sampled(sample: TimeSample): void {
-    if (sample.term < this.#term) return;
+    if (this.#isOutdated(sample.term)) return;
     if (sample.term > this.#term) this.#beginTerm(sample);
-    this.#followDowntime(sample);
     this.#checkNotEarly(sample);
     this.#checkNotLate(sample);
     this.#checkAbsolute(sample);
+  }
+
+  /**
+   * Records that the leader of `term` has added a downtime of all members to cluster time. No TTL begins in a term
+   * before that. The voters measure a downtime with their wall clocks, which may be wrong.
+   */
+  countedDowntime(term: number, clocks: ClockErrors): void {
+    if (this.#isOutdated(term)) return;
+    this.#downtimeTerm = term;
+    this.#unlogged = [];
+    if (!areSynchronized(clocks)) this.#fastestSince = undefined;
+    else if (term === this.#term) this.#fastestSince = this.#fastestBeforeTerm;
+  }
+
+  #isOutdated(term: number): boolean {
+    return term < Math.max(this.#term, this.#downtimeTerm);
   }
 
   #beginTerm(sample: TimeSample): void {
@@ -94,17 +109,9 @@ export class TrueTime implements Checker {
       this.#fastestSince = undefined;
       this.#lastWithTtls = undefined;
     }
-    this.#beforeDowntime = { fastestSince: this.#fastestSince };
+    this.#fastestBeforeTerm = this.#fastestSince;
     const lostMs = (this.#lastWithTtls?.timeMs ?? 0) - sample.timeMs;
     if (lostMs > timeTolerance.lostMs) this.#report(sample, "extends running TTLs", lostMs);
-  }
-
-  /** No TTL begins in a term before its downtime is counted. The voters measure that with wall clocks, which may be wrong. */
-  #followDowntime({ hasCountedDowntime, clocks }: TimeSample): void {
-    if (!hasCountedDowntime || this.#beforeDowntime === undefined) return;
-    this.#fastestSince = areSynchronized(clocks) ? this.#beforeDowntime.fastestSince : undefined;
-    this.#beforeDowntime = undefined;
-    this.#unlogged = [];
   }
 
   #checkNotEarly(sample: TimeSample): void {
