@@ -177,7 +177,7 @@ export class ClusterObserver implements NodeObserver {
     this.checkers.quarantine.acted(nodeProcess.id, `sent a message of type ${message.type}`);
     if (message.type === "consensus" && !nodeProcess.isStray) this.raftObserver.sent(nodeProcess, message);
     else if (message.type === "snapshotPiece")
-      this.snapshotWaits.sent(nodeProcess, message.to, nodeProcess.monotonicMs);
+      this.snapshotWaits.sent(nodeProcess, message.to, nodeProcess.node.machine.time.monotonicMs());
   }
 
   received(nodeProcess: NodeProcess, message: PeerMessage): void {
@@ -330,7 +330,7 @@ export class ClusterObserver implements NodeObserver {
   #led(nodeProcess: NodeProcess, seen: Seen, status: NodeStatus): void {
     this.raftObserver.led(nodeProcess, status);
     const { id: node, term, peers, configuration } = status;
-    const atMs = nodeProcess.monotonicMs;
+    const atMs = nodeProcess.node.machine.time.monotonicMs();
     for (const { id: peer, match, state } of peers) {
       this.snapshotWaits.led(nodeProcess, { node, term, to: peer, isWaiting: state === "snapshot", atMs });
       const incarnation = configuration.members.find(({ id }) => id === peer)?.about ?? "";

@@ -8,7 +8,7 @@ export interface Waiting {
   readonly term: Term;
   readonly to: NodeId;
   readonly isWaiting: boolean;
-  /** The time on the leader's own clock. */
+  /** The time on the clock of the leader's timers, which stops while its machine is suspended. */
   readonly atMs: number;
 }
 
@@ -30,7 +30,7 @@ export class SnapshotWaits implements Checker {
   readonly #mostMs: number;
   readonly #waits: WeakMap<object, Map<NodeId, Wait>> = new WeakMap();
 
-  /** `mostMs` is how long a leader may wait without sending anything, on its own clock. */
+  /** `mostMs` is how long a leader may wait without sending anything, on the clock of its timers. */
   constructor(mostMs: number) {
     this.#mostMs = mostMs;
   }
