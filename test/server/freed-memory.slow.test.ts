@@ -9,8 +9,6 @@ import { until } from "../support/until.ts";
 type Line = readonly RequestArgument[];
 
 const totalBytes = testSize(300e6, 3e9);
-/** Deleted collections are freed in the background, which takes longer the more there are. */
-const purgeMsMax = testSize(10_000, 60_000);
 const elements = Array.from({ length: 500 }, (_, i) => `${i}`.padEnd(200, "e"));
 const string = (bytes: number): Line => ["SET", "first", Buffer.alloc(bytes)];
 
@@ -29,6 +27,8 @@ async function check(first: Line, remove: (key: string) => Line, isPurged: boole
     // The newest values stay, so the allocator cannot simply shrink its heap.
     await client.pipeline(keys.slice(0, 0.9 * length).map(remove));
     if (isPurged) await client.call("MEMORY", "PURGE");
+    // Without a purge, memory returns every 20 s. Lists are freed in the background, at a limited rate.
+    const purgeMsMax = first[0] === "RPUSH" ? testSize(10_000, 60_000) : 10_000;
     const deadlineMs = performance.now() + (isPurged ? purgeMsMax : 60_000);
     await until(() => {
       const keptBytes = node.residentBytes - emptyBytes;
