@@ -209,10 +209,7 @@ export class SimRun {
     using _slices = sliceEtcdRequests();
     using _queries = this.#queries.observe();
     using readGroups = new ReadGroupCounter();
-    observeReached((point) => {
-      this.#reached.count(point);
-      if (point === "transfer-abandoned") this.#watch.raftObserver.succession.abandoned();
-    });
+    observeReached((point) => this.#reached.count(point));
     using greedy = this.#leaksSessions
       ? new GreedyClient(
           this.#seed,

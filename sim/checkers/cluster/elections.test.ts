@@ -212,14 +212,17 @@ test("who hands over takes nothing new, and gives up in time", () => {
   const checker = new Succession(3_000);
   const process = {};
   const handsOver = (atMs: number, given: Partial<HandingOver> = {}): void =>
-    checker.handsOver(process, { ...{ node: "n1", term: 4, to: "n2", lastIndex: 9, atMs }, ...given });
+    checker.handsOver(process, {
+      ...{ node: "n1", term: 4, to: "n2", firstTick: 0, lastIndex: 9, atMs },
+      ...given,
+    });
   for (const atMs of [0, 1_000, 3_000]) handsOver(atMs);
   checker.leadsOn(process);
   handsOver(3_100, { lastIndex: 12 });
-  handsOver(6_200, { lastIndex: 12, to: "n3" });
+  // The next transfer to the same member begins in the step in which the last one times out.
+  for (const atMs of [6_200, 7_000, 8_000]) handsOver(atMs, { lastIndex: 12, firstTick: 620 });
   // The leader is late after a pause, and then notices.
-  handsOver(9_999, { lastIndex: 12, to: "n3" });
-  handsOver(10_000, { lastIndex: 12, to: "n3" });
+  for (const atMs of [9_999, 10_000]) handsOver(atMs, { lastIndex: 12, firstTick: 620 });
   checker.leadsOn(process);
   assert.deepEqual(checker.finish(), []);
   handsOver(20_000);
@@ -232,19 +235,6 @@ test("who hands over takes nothing new, and gives up in time", () => {
       "n1, which leads term 4 and hands over to n2, has not given up after 3000 ms.",
     ],
   );
-});
-
-test("a transfer that starts in the step in which another timed out has its own deadline", () => {
-  const checker = new Succession(3_000);
-  const process = {};
-  const handsOver = (atMs: number): void =>
-    checker.handsOver(process, { node: "n1", term: 4, to: "n2", lastIndex: 9, atMs });
-  handsOver(0);
-  checker.abandoned();
-  for (const atMs of [2_800, 4_000, 5_000, 5_800]) handsOver(atMs);
-  assert.deepEqual(checker.finish(), []);
-  for (const atMs of [6_000, 6_100, 6_200]) handsOver(atMs);
-  assert.match(checker.finish()[0]!.text, /has not given up after 3000 ms/);
 });
 
 test("a member that is asked to campaign has all entries", () => {

@@ -7,6 +7,8 @@ export interface HandingOver {
   readonly node: NodeId;
   readonly term: Term;
   readonly to: NodeId;
+  /** Identifies the transfer, because a leader may give up one and begin the next in the same step. */
+  readonly firstTick: number;
   readonly lastIndex: LogIndex;
   /** The time on the leader's own clock. */
   readonly atMs: number;
@@ -14,7 +16,7 @@ export interface HandingOver {
 
 interface HandOver {
   readonly term: Term;
-  readonly to: NodeId;
+  readonly firstTick: number;
   readonly lastIndex: LogIndex;
   readonly sinceMs: number;
   readonly lateness: Lateness;
@@ -29,18 +31,18 @@ export class Succession implements Checker {
   readonly name = "succession";
   readonly #violations: Violations = new Violations(this.name);
   readonly #mostMs: number;
-  #handOvers: WeakMap<object, HandOver> = new WeakMap();
+  readonly #handOvers: WeakMap<object, HandOver> = new WeakMap();
 
   /** `mostMs` is how long a transfer may take, on the leader's clock. */
   constructor(mostMs: number) {
     this.#mostMs = mostMs;
   }
 
-  handsOver(process: object, { node, term, to, lastIndex, atMs }: HandingOver): void {
+  handsOver(process: object, { node, term, to, firstTick, lastIndex, atMs }: HandingOver): void {
     const known = this.#handOvers.get(process);
-    if (known?.term !== term || known.to !== to) {
+    if (known?.term !== term || known.firstTick !== firstTick) {
       this.#handOvers.set(process, {
-        ...{ term, to, lastIndex, sinceMs: atMs },
+        ...{ term, firstTick, lastIndex, sinceMs: atMs },
         lateness: new Lateness(100),
       });
       return;
@@ -54,14 +56,6 @@ export class Succession implements Checker {
   /** Records that the leader has no transfer in progress. */
   leadsOn(process: object): void {
     this.#handOvers.delete(process);
-  }
-
-  /**
-   * Records that some leader has given up its transfer. It may start the next one in the same step, so that
-   * `leadsOn` is not called between the two.
-   */
-  abandoned(): void {
-    this.#handOvers = new WeakMap();
   }
 
   /** Checks a leader that tells the target to campaign. `match` is the target's match index. */
