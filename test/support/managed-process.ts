@@ -66,7 +66,7 @@ export class ManagedProcess implements AsyncDisposable {
       } catch (error) {
         if (performance.now() > deadline) {
           await this.kill();
-          throw new Error(`${name} does not start: ${(error as Error).message}\n${this.recentOutput()}`);
+          throw new Error(`${name} does not start:\n${this.recentOutput()}`, { cause: error });
         }
       }
       await sleep(probeIntervalMs);

@@ -4,8 +4,11 @@ import { createServer } from "node:net";
 
 /** The distances from a client port to itself, and to the default ports for cluster clients and for peers. */
 const offsets = [0, 5_555, 10_000];
-/** All ports are below the ephemeral range, so that no outgoing connection takes them. */
-const range = { from: 10_000, to: 20_000 } as const;
+/**
+ * All ports are below the ephemeral range, so that no outgoing connection takes them, and above 10080, the last of
+ * the ports that `fetch` and browsers refuse to connect to.
+ */
+const range = { from: 10_081, to: 20_000 } as const;
 const drawsMax = 1_000;
 
 /**
