@@ -184,7 +184,10 @@ export const sharedProcesses: readonly string[] = [
 ];
 
 /** Files that keep all CPUs busy with programs that have deadlines of their own. Each of them runs alone. */
-export const exclusiveFiles: readonly string[] = ["test/etcd/kubernetes-at-size.slow.test.ts"];
+export const exclusiveFiles: readonly string[] = [
+  "test/etcd/kubernetes-at-size.slow.test.ts",
+  "test/production/restarts.slow.test.ts",
+];
 
 /** Returns the source paths of all test files in the build folder `dist`, such as "src/base/ring.test.ts". */
 export function testNames(dist: string): string[] {

@@ -91,15 +91,21 @@ test("no request of the seven uses, and no query, fails beside a cache burst and
     const isFull = (info: string): boolean => evicted.test(info) && full.test(info);
     await until(async () => failures.size > 0 || isFull(await cluster.call("info", "databases")), 200);
   };
-  await untilFull();
-  await settle();
-  for (const n of members) await restart(n, "stop");
-  const { leader } = JSON.parse(await cluster.call("status", "--json"));
-  await restart(Number(leader.slice(1)), "kill");
-  await untilFull();
+  /** Runs `run` as a subtest, so that a failure names its step, and the runner's timeout applies to each step. */
+  const step = (name: string, run: () => Promise<void>): Promise<void> =>
+    t.test(name, async () => {
+      await run();
+      assert.deepEqual(failures, new Map());
+    });
+  await step("while the databases fill up", () => untilFull().then(settle));
+  for (const n of members) await step(`while n${n} restarts`, () => restart(n, "stop"));
+  await step("after the leader is killed", async () => {
+    const { leader } = JSON.parse(await cluster.call("status", "--json"));
+    await restart(Number(leader.slice(1)), "kill");
+    await untilFull();
+  });
   isRunning = false;
 
-  assert.deepEqual(failures, new Map());
   assert.deepEqual(
     (await cluster.call("info", "databases")).match(/^database\d+(?=:.*evicted_keys=[1-9])/gm),
     ["database0"],
