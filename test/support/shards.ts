@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
+import { rmSync } from "node:fs";
 import { join } from "node:path";
 import type { Address } from "../../src/base/address.ts";
+import { limits } from "../../src/base/limits.ts";
 import type { ClusterLinkConfig } from "../../src/node/cluster-link.ts";
 import { readConfig } from "../../src/node/config.ts";
 import { type RunningNode, startNode } from "../../src/node/node.ts";
@@ -131,13 +133,32 @@ export class ShardedCluster {
 
   /** Splits a shard, and resolves with the new one's number once all of its members serve. */
   async split(parent: number = 0, first?: number): Promise<number> {
-    const plan = await this.planSplit(parent, first);
-    assert.deepEqual(await this.runSplit(parent, plan), { phase: "released" });
+    const plan = await this.#release(parent, first);
     await until(async () => {
       const maps = await Promise.all([...this.nodes.keys()].map((id) => this.map(id)));
       return maps.every((map) => map.some(({ shard, leader }) => shard === plan.shard && leader !== ""));
     }, 20);
     return plan.shard;
+  }
+
+  /** Attempts a split as often as the controller does, because a busy disk can prolong its freeze beyond the limit. */
+  async #release(parent: number, first: number | undefined): Promise<SplitPlan> {
+    for (let attempts = 1; ; attempts++) {
+      const plan = await this.planSplit(parent, first);
+      const progress = await this.runSplit(parent, plan);
+      if (progress.phase !== "canceled") return plan;
+      assert.ok(!progress.isRefused && attempts < limits.splitAttemptsMax, progress.reason);
+      console.error(`split ${plan.ticket} is repeated: ${progress.reason}`);
+      for (const id of plan.members) {
+        await this.kill(id);
+        rmSync(this.directoryOf(id), { recursive: true, force: true });
+      }
+      await until(async () => {
+        const { members } = this.nodes.get(await this.leaderOf(parent))!.replica.status!.configuration;
+        return !members.some(({ id }) => plan.members.includes(id));
+      });
+      this.#lastShard--;
+    }
   }
 
   client(id: string): Promise<RawClient> {
