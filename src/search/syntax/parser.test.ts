@@ -282,6 +282,7 @@ test("* is a whole query, and the filter of KNN is one operand", () => {
     ["@t:*", errorAt(3, "t")],
     ["(*) => [KNN 1 @v $b]", "all", syntaxError],
     ["*=>[KNN 1 @v $b]", "all", errorAt(3, ">[: KNN needs DIALECT 2")],
+    ["*=>\n[KNN 1 @v $b]", "all", errorAt(4, "> : KNN needs DIALECT 2")],
     ["@t:(x|y)=>[KNN 1 @v $b]", "or(t:x, t:y)", syntaxError],
     ["(x @n>1)=>[KNN 1 @v $b]", "and(x, n[1.0000000000000002 Infinity])", syntaxError],
     ["(the)=>[KNN 1 @v $b]", "all", syntaxError],

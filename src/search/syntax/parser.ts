@@ -38,7 +38,7 @@ export class QueryParser {
     if (lexer.is("=>[")) {
       if (this.#isDialect1)
         throw new SearchError(
-          `Syntax error at offset ${lexer.start} near ${lexer.text}: KNN needs DIALECT 2`,
+          `Syntax error at offset ${lexer.start} near ${shown(lexer.text)}: KNN needs DIALECT 2`,
         );
       nearest = parseNearest(this.#context);
       if (query === vanished) query = { kind: "all" };
