@@ -141,13 +141,14 @@ export class ShardedCluster {
     return plan.shard;
   }
 
-  /** Attempts a split as often as the controller does, because a busy disk can prolong its freeze beyond the limit. */
+  /** Runs a split, and repeats it like the controller if its freeze times out, which a busy disk can cause. */
   async #release(parent: number, first: number | undefined): Promise<SplitPlan> {
     for (let attempts = 1; ; attempts++) {
       const plan = await this.planSplit(parent, first);
       const progress = await this.runSplit(parent, plan);
       if (progress.phase !== "canceled") return plan;
-      assert.ok(!progress.isRefused && attempts < limits.splitAttemptsMax, progress.reason);
+      assert.equal(progress.reason, "the new shard did not elect a leader in time");
+      assert.ok(attempts < limits.splitAttemptsMax, progress.reason);
       console.error(`split ${plan.ticket} is repeated: ${progress.reason}`);
       for (const id of plan.members) {
         await this.kill(id);
