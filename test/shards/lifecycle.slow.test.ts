@@ -112,12 +112,14 @@ test("a cluster grows to four shards, replaces all its machines and shrinks agai
     assertNoFailure(`stopping the clients at ${id}`);
     loops.delete(id);
   };
-  const operate = async (...args: string[]) => {
-    outputOf(await cluster.run("shard", ...args));
-    const goals = all().map((loop) => ({ loop, steps: loop.steps + tags.length }));
-    await cluster.until(() => goals.every(({ loop, steps }) => loop.failure || loop.steps >= steps));
-    assertNoFailure(args.join(" "));
-  };
+  /** Each operation is a subtest, so that the runner's timeout applies to one at a time. */
+  const operate = (...args: string[]) =>
+    t.test(args.join(" "), async () => {
+      outputOf(await cluster.run("shard", ...args));
+      const goals = all().map((loop) => ({ loop, steps: loop.steps + tags.length }));
+      await cluster.until(() => goals.every(({ loop, steps }) => loop.failure || loop.steps >= steps));
+      assertNoFailure(args.join(" "));
+    });
 
   for (const id of cluster.founders) usePlainClients(id);
   for (const shard of ["0", "0", "1"]) await operate("split", shard);
