@@ -70,14 +70,32 @@ for (const cores of [1, 2, 8])
     const jobs = [...ordinary, exclusive, job("test/longest", 100)];
     const started: string[] = [];
     let [used, peak] = [0, 0];
-    await runWithinCores(jobs.toSorted(longestFirst), cores, async (one) => {
+    const run = async (one: Usage & { name: string }) => {
       const weight = Math.min(cores, one.cores);
       started.push(one.name);
       used += weight;
       if (one !== exclusive || used > cores) peak = Math.max(peak, used);
       for (let turn = 0; turn < one.seconds; turn++) await nextTurn();
       used -= weight;
-    });
+    };
+    await runWithinCores(jobs.toSorted(longestFirst), cores, run, async () => true);
     assert.deepEqual([used, peak, started[0]], [0, cores, "test/longest"]);
     assert.deepEqual(started.sort(), jobs.map(({ name }) => name).sort());
+  });
+
+for (const [hasRoom, expected] of [
+  [true, 4],
+  [false, 2],
+] as const)
+  test(`${expected} light files run at once on two cores that are ${hasRoom ? "idle" : "busy"}`, async () => {
+    const jobs = Array.from({ length: 12 }, (_, i) => job(`test/${i}`, 20 + i, 0.5));
+    let [running, peak, finished] = [0, 0, 0];
+    const run = async ({ seconds }: Usage) => {
+      peak = Math.max(peak, ++running);
+      for (let turn = 0; turn < seconds; turn++) await nextTurn();
+      running--;
+      finished++;
+    };
+    await runWithinCores(jobs, 2, run, () => nextTurn(hasRoom));
+    assert.deepEqual([peak, finished], [expected, jobs.length]);
   });
