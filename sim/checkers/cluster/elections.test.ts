@@ -209,7 +209,7 @@ test("a leader changes members one change at a time, and none before it has comm
 });
 
 test("who hands over takes nothing new, and gives up in time", () => {
-  const checker = new Succession(3_000);
+  const checker = new Succession(300, 3_000);
   const process = {};
   const handsOver = (atMs: number, given: Partial<HandingOver> = {}): void =>
     checker.handsOver(process, {
@@ -227,7 +227,8 @@ test("who hands over takes nothing new, and gives up in time", () => {
   assert.deepEqual(checker.finish(), []);
   handsOver(20_000);
   handsOver(20_001, { lastIndex: 10 });
-  for (const atMs of [23_001, 23_002, 23_101, 23_201]) handsOver(atMs);
+  // Starting the same transfer again does not extend its timeout.
+  for (const atMs of [23_001, 23_002, 23_101, 23_201]) handsOver(atMs, { firstTick: 299 });
   assert.deepEqual(
     checker.finish().map(({ text }) => text),
     [
@@ -238,7 +239,7 @@ test("who hands over takes nothing new, and gives up in time", () => {
 });
 
 test("a member that is asked to campaign has all entries", () => {
-  const checker = new Succession(3_000);
+  const checker = new Succession(300, 3_000);
   checker.sentTimeoutNow({ node: "n1", to: "n2", lastIndex: 9 }, 9);
   assert.deepEqual(checker.finish(), []);
   checker.sentTimeoutNow({ node: "n1", to: "n2", lastIndex: 9 }, 8);

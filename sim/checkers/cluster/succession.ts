@@ -30,17 +30,19 @@ interface HandOver {
 export class Succession implements Checker {
   readonly name = "succession";
   readonly #violations: Violations = new Violations(this.name);
+  readonly #timeoutTicks: number;
   readonly #mostMs: number;
   readonly #handOvers: WeakMap<object, HandOver> = new WeakMap();
 
-  /** `mostMs` is how long a transfer may take, on the leader's clock. */
-  constructor(mostMs: number) {
+  /** A leader gives up a transfer after `timeoutTicks`, which may take `mostMs` on its clock. */
+  constructor(timeoutTicks: number, mostMs: number) {
+    this.#timeoutTicks = timeoutTicks;
     this.#mostMs = mostMs;
   }
 
   handsOver(process: object, { node, term, to, firstTick, lastIndex, atMs }: HandingOver): void {
     const known = this.#handOvers.get(process);
-    if (known?.term !== term || known.firstTick !== firstTick) {
+    if (known?.term !== term || firstTick - known.firstTick >= this.#timeoutTicks) {
       this.#handOvers.set(process, {
         ...{ term, firstTick, lastIndex, sinceMs: atMs },
         lateness: new Lateness(100),
