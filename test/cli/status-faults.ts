@@ -10,7 +10,7 @@ import { requireRight } from "../support/programs.ts";
 import type { RawClient } from "../support/server/raw-client.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { variantsOf } from "../support/test-size.ts";
-import { until } from "../support/until.ts";
+import { poll, until } from "../support/until.ts";
 
 /* Each fault, what `kvorum status` says about it, and its remedy from docs/operations/troubleshooting.md. */
 
@@ -24,6 +24,8 @@ const mounted = requireRight(
 );
 const modules = ["faulty-machine.js", "../cluster/faulty-kvorum.js"];
 const program = bundled(modules.map((name) => join(import.meta.dirname, name)));
+/** The warnings that other programs on the machine can cause at any time, and that end by themselves. */
+const busyMachine = /the disk is slow|the process lacks CPU time/;
 
 /** Three members with TLS certificates and volumes of their own, and the key "kept". */
 class Site extends Cluster {
@@ -136,8 +138,13 @@ export function testFaults(faults: Readonly<Record<string, Fault>>): void {
           await untilShown(problems);
           for (const first of ids) {
             const order = [first, ...othersThan(first)];
-            const { code, problems: found, stdout } = await site.status(order, "availability");
-            assert.match(found.replaceAll(id, "ID"), problems, stdout);
+            const read = async () => {
+              const status = await site.status(order, "availability");
+              const found = status.problems.replaceAll(id, "ID");
+              return (problems.test(found) || !busyMachine.test(found)) && { ...status, found };
+            };
+            const { code, found, stdout } = await poll(read, 500);
+            assert.match(found, problems, stdout);
             assert.equal(code, mayStop ? 0 : 1, stdout);
             assert.equal(/^1 member may fail/m.test(stdout), mayFail, stdout);
             assert.doesNotMatch(stdout, /3 of 3 voters are healthy/);

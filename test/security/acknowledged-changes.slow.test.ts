@@ -17,7 +17,7 @@ async function send(client: RawClient, ...lines: readonly string[]): Promise<str
 }
 
 /** Starts the members. Whatever the others send to n3, which is a follower, arrives `delayMs` late. */
-async function startWithDelay(cluster: Cluster, delayMs = 80): Promise<Disposable> {
+async function startWithDelay(cluster: Cluster, delayMs = 80, ...shared: string[]): Promise<Disposable> {
   const { host, port } = parseAddress(cluster.peersOf("n3"))!;
   const proxy = net.createServer((from) => {
     const to = net.connect(port + 1, host);
@@ -34,6 +34,7 @@ async function startWithDelay(cluster: Cluster, delayMs = 80): Promise<Disposabl
       cluster.list,
       "--etcd-listen",
       `${cluster.hostOf(id)}:${etcdPort}`,
+      ...shared,
       ...flags,
     );
   start("n1");
@@ -120,7 +121,8 @@ test("changes with a delayed member", async (t) => {
 
 test("a member that lags by seconds applies maxmemory to the current eviction policy", async () => {
   await using cluster = new Cluster(ids);
-  using _proxy = await startWithDelay(cluster, 1_400);
+  // The confirmation from n3 takes several delayed messages, which use up most of the default timeout.
+  using _proxy = await startWithDelay(cluster, 1_400, "--write-timeout", "30000");
   using near = await cluster.client("n1");
   using far = await cluster.client("n3");
   const evicts = send(near, "CONFIG SET maxmemory-policy allkeys-lru maxmemory 2gb");
