@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { KvClient } from "../../src/client/api/client.ts";
+import { step } from "../support/step.ts";
 import { testSize } from "../support/test-size.ts";
 import { until } from "../support/until.ts";
 import { neighbors, tenantDatabase } from "./neighbors.ts";
@@ -91,15 +92,14 @@ test("no request of the seven uses, and no query, fails beside a cache burst and
     const isFull = (info: string): boolean => evicted.test(info) && full.test(info);
     await until(async () => failures.size > 0 || isFull(await cluster.call("info", "databases")), 200);
   };
-  /** Runs `run` as a subtest, so that a failure names its step, and the runner's timeout applies to each step. */
-  const step = (name: string, run: () => Promise<void>): Promise<void> =>
-    t.test(name, async () => {
+  const withoutFailures = (name: string, run: () => Promise<void>): Promise<void> =>
+    step(t, name, async () => {
       await run();
       assert.deepEqual(failures, new Map());
     });
-  await step("while the databases fill up", () => untilFull().then(settle));
-  for (const n of members) await step(`while n${n} restarts`, () => restart(n, "stop"));
-  await step("after the leader is killed", async () => {
+  await withoutFailures("while the databases fill up", () => untilFull().then(settle));
+  for (const n of members) await withoutFailures(`while n${n} restarts`, () => restart(n, "stop"));
+  await withoutFailures("after the leader is killed", async () => {
     const { leader } = JSON.parse(await cluster.call("status", "--json"));
     await restart(Number(leader.slice(1)), "kill");
     await untilFull();

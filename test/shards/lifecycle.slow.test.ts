@@ -8,6 +8,7 @@ import { KvClient } from "../../src/client/api/client.ts";
 import { ShardedProcesses } from "../support/sharded-processes.ts";
 import { outputOf } from "../support/sharded-tools.ts";
 import { keysInSlots } from "../support/shards.ts";
+import { step } from "../support/step.ts";
 import { testSize } from "../support/test-size.ts";
 
 type Send = (name: string, ...args: string[]) => Promise<unknown>;
@@ -112,9 +113,8 @@ test("a cluster grows to four shards, replaces all its machines and shrinks agai
     assertNoFailure(`stopping the clients at ${id}`);
     loops.delete(id);
   };
-  /** Each operation is a subtest, so that the runner's timeout applies to one at a time. */
   const operate = (...args: string[]) =>
-    t.test(args.join(" "), async () => {
+    step(t, args.join(" "), async () => {
       outputOf(await cluster.run("shard", ...args));
       const goals = all().map((loop) => ({ loop, steps: loop.steps + tags.length }));
       await cluster.until(() => goals.every(({ loop, steps }) => loop.failure || loop.steps >= steps));

@@ -8,7 +8,10 @@ import { machineOf } from "../../src/shards/control/reports.ts";
 import { type Ending, type Running, type RunOptions, startKvorum } from "./command-line.ts";
 import { reserveSubnet } from "./subnet.ts";
 import { TemporaryFolder } from "./temporary-folder.ts";
-import { until, workloadTimeoutMs } from "./until.ts";
+import { until } from "./until.ts";
+
+/** The timeout of a command, such as a rebalance that moves the members of several shards one by one. */
+const runMsMax = 240_000;
 
 export interface ShardedOptions {
   readonly shards?: number;
@@ -139,7 +142,7 @@ export class ShardedProcesses {
   spawn(...args: string[]): Running {
     return startKvorum([...args, "-c", this.#addresses.map(formatAddress).join(",")], {
       environment: this.#password === undefined ? {} : { KVORUM_PASSWORD: this.#password },
-      runMsMax: workloadTimeoutMs,
+      runMsMax,
     });
   }
 
