@@ -69,6 +69,8 @@ test("a script sees a subscription at its member immediately, while other member
     using other = await cluster.client(id);
     while (isRunning) await other.call("EVAL", "return 1", "0");
   });
+  // If an assertion fails, the cluster stops and the load fails too, which must not hide the cause.
+  void Promise.allSettled(load);
   using listener = await cluster.client("n1");
   using client = await cluster.client("n1");
   const count = "return redis.call('PUBSUB', 'NUMSUB', 'news')[2]";
