@@ -81,7 +81,7 @@ function isSelected(name: string): boolean {
 function timeoutMsOf(name: string): number {
   if (options["timeout-ms"] !== undefined) return Number(options["timeout-ms"]);
   // The timeouts for startup and for ordinary waits have better messages, and expire first.
-  return options.long ? 1_200_000 : 150_000 + 2_000 * durations.of(name).seconds;
+  return options.long ? 1_200_000 : 150_000 + 5_000 * durations.of(name).seconds;
 }
 
 async function runProcess(name: string): Promise<void> {

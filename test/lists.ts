@@ -185,8 +185,10 @@ export const sharedProcesses: readonly string[] = [
 
 /** Files that keep all CPUs busy with programs that have deadlines of their own. Each of them runs alone. */
 export const exclusiveFiles: readonly string[] = [
+  "test/endurance/shards.slow.test.ts",
   "test/etcd/kubernetes-at-size.slow.test.ts",
   "test/production/restarts.slow.test.ts",
+  "test/shards/lifecycle.slow.test.ts",
 ];
 
 /** Returns the source paths of all test files in the build folder `dist`, such as "src/base/ring.test.ts". */
